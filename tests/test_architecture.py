@@ -67,7 +67,7 @@ SOURCE_READERS = {
     "checker.proofs.first_order": "free_constants quorum_sizes shapes",
     "checker.proofs.lemmas": "await_names formatting",
     "checker.teaching": "answers spec_files unread_attributes verification",
-    "checker.tools.diff": "assertions conditions coverage diff discovery fairness fault_model footprint in_place "
+    "checker.tools.diff": "assertions conditions coverage discovery fairness fault_model footprint in_place "
     "old_properties raised_limits reached_code renames revision_inputs rewriting "
     "shared_patches step_code twin_classes upgrades",
     "checker.tools.mutate": "mutant_schema mutants operators vacuity",

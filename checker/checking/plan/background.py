@@ -18,7 +18,6 @@ from contextvars import Context, ContextVar
 from mmap import mmap
 from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar, cast
 
-import psutil
 from attrs import Factory, define, evolve
 
 from checker.checking.plan.recheck import Check, on_passes
@@ -252,9 +251,7 @@ def _exit_child(*_: object) -> NoReturn:
     """This raises nothing, because Python ignores an exception in a signal handler that has interrupted a callback."""
     try:
         if cache := sys.modules.get("checker.engine.native.cache"):
-            cache.stop_builds()
-        for child in psutil.Process().children(recursive=True):  # a compiler that a search was waiting for
-            child.kill()
+            cache.stop_all_compilers()
     finally:
         os._exit(0)
 

@@ -21,6 +21,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache
 from pathlib import Path
 
+import psutil
 from attrs import frozen
 
 from checker.engine.native.compiler import WAIT_S, Compiler, Job
@@ -148,6 +149,13 @@ def stop_builds() -> None:
         if job := _ahead.pop(path, None):  # another thread may have taken it
             job.stop()
             _finish(job, path, lambda: None)
+
+
+def stop_all_compilers() -> None:
+    """Also kill the one that a build is waiting for, and any other child. This is for a forked process that must exit."""
+    stop_builds()
+    for child in psutil.Process().children(recursive=True):
+        child.kill()
 
 
 def _finish(job: Job, path: Path, poll: Callable[[], None]) -> None:

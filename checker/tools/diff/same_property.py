@@ -6,7 +6,6 @@ property has to be checked on the new steps.
 
 from __future__ import annotations
 
-import ast
 import builtins
 from collections.abc import Collection, Iterable, Iterator
 from enum import IntEnum
@@ -21,6 +20,7 @@ from checker import lang
 from checker.engine.search.search import DEADLOCK
 from checker.engine.temporal.refinement.abstract import abstract_of
 from checker.frontend.declared import Declaration, Property, Refinement, Temporal
+from checker.frontend.equivalence.implication import OPERATORS, strengthens
 from checker.frontend.equivalence.same_code import SameCode, has_same_source
 from checker.frontend.methods import Method, calls_in
 from checker.frontend.references import MISSING, free_paths, lookup
@@ -32,7 +32,6 @@ from checker.tools.diff.assertions import find_weakened_assertions
 from checker.tools.diff.counterparts import pair_classes, pair_node_classes, translate
 from checker.tools.diff.fairness import fairness_of, pair_actions
 from checker.tools.diff.footprint import Footprint
-from checker.tools.diff.implication import OPERATORS, strengthens
 from checker.tools.diff.same_program import implies, same_program
 from checker.tools.diff.step_code import StepCode
 from checker.tools.diff.written import as_written, is_plain, process_roles, role_in
@@ -134,17 +133,13 @@ class PropertyMatcher:
         if old.incomplete or not (old.methods and new.methods):
             return False
         before, after = old.methods[0], new.methods[0]
-        if not (isinstance(before.node, ast.FunctionDef) and isinstance(after.node, ast.FunctionDef)):
-            return False
-        if any(len(node.decorator_list) > 1 for node in (before.node, after.node)) or any(
-            hasattr(each.function, "__wrapped__") for each in (before, after)
-        ):
-            return False  # a decorator of the user's may do anything with the result
-        calls = {ast.dump(node): target for node, target in calls_in(type(self.new.model), after)}
-
-        def calls_old(node: ast.AST) -> bool:
-            target = calls.get(ast.dump(node))
-            return target is not None and self._as_text.values(before.function, target.function)
+        if any(hasattr(each.function, "__wrapped__") for each in (before, after)):
+            return False  # a decorator may do anything with the result
+        references = {
+            node: target
+            for node, target in calls_in(type(self.new.model), after)
+            if self._as_text.values(before.function, target.function)
+        }
 
         def list_inputs(footprint: Footprint, method: Method) -> dict[Any, Any]:
             function, (helpers, *tables) = method.function, self._list_reads(footprint, [prop.name])
@@ -155,9 +150,7 @@ class PropertyMatcher:
             }
 
         needed, given = list_inputs(old, before), list_inputs(new, after)
-        for target in [target for node, target in calls_in(type(self.new.model), after) if calls_old(node)][
-            :1
-        ]:
+        for target in [*references.values()][:1]:
             given = list_inputs(new, target) | given
         is_plain_syntax = all(
             lookup(each.function, name) in (MISSING, getattr(lang, name, None) or getattr(builtins, name))
@@ -170,7 +163,7 @@ class PropertyMatcher:
             and sum(method.name == prop.name for method in old.methods) == 1
             and all(key in given and self._as_text.values(value, given[key]) for key, value in needed.items())
             and self._match_context(old, old) is Match.SAME
-            and strengthens(before.node, after.node, calls_old, is_temporal=isinstance(prop, Temporal))
+            and strengthens(before.node, after.node, references, is_temporal=isinstance(prop, Temporal))
         )
 
     def same_end(self) -> bool:

@@ -14,10 +14,10 @@ from checker.api import check
 from checker.checking.plan.small_searches import search_uncompiled
 from checker.engine.declare import declare
 from checker.engine.search.options import CheckOptions
+from checker.frontend.equivalence.implication import strengthens
 from checker.library import dependencies
 from checker.report.difference_report import DifferenceReport
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
-from checker.tools.diff.implication import strengthens
 from checker.tools.diff.searching import Searching
 from checker.tools.diff.version_modules import list_functions
 from checker.tools.diff.versions import two_versions
@@ -194,7 +194,7 @@ def test_only_a_stronger_property_that_holds_is_safe(tmp_path, edits, code):
 )
 def test_a_conjunct_must_not_disturb_the_old_definition(old, new, is_stronger):
     nodes = (ast.parse(f"def holds(a, b):\n {body}").body[0] for body in (old, new))
-    assert strengthens(*nodes, lambda _: False, is_temporal="lambda" in old) == is_stronger
+    assert strengthens(*nodes, (), is_temporal="lambda" in old) == is_stronger
 
 
 def test_a_renamed_constant_changes_no_assertion(tmp_path):
@@ -240,7 +240,7 @@ def test_an_implication_between_random_predicates_is_true_in_python():
             (index := random.randrange(1, len(new))) : index + random.randrange(2) * (index + 1 < len(new))
         ] = [draw_statement(random)]
         texts = ["\n    ".join(["def holds(a, b):", *body]) for body in (old, new)]
-        if strengthens(*(ast.parse(text).body[0] for text in texts), lambda _: False, is_temporal=False):
+        if strengthens(*(ast.parse(text).body[0] for text in texts), (), is_temporal=False):
             claims += 1
             before, after = (eval(f"(exec({text!r}, scope := {{}}), scope['holds'])[1]") for text in texts)
             assert all(before(*each) for each in product(range(3), repeat=2) if after(*each)), texts

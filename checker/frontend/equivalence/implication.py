@@ -44,9 +44,18 @@ class _Unknown(Exception):
 
 
 def strengthens(
-    old: ast.FunctionDef, new: ast.FunctionDef, calls_old: Callable[[ast.expr], bool], *, is_temporal: bool
+    old: ast.AST | None, new: ast.AST | None, references: Iterable[ast.AST], *, is_temporal: bool
 ) -> bool:
-    """True if `new` implies `old`. `calls_old` recognises a reference to a method that is the old definition."""
+    """True if the function `new` implies `old`. Its `references` are to methods that are the old definition."""
+    if not (isinstance(old, ast.FunctionDef) and isinstance(new, ast.FunctionDef)):
+        return False
+    if old.decorator_list[1:] or new.decorator_list[1:]:
+        return False  # a decorator of the user's may do anything with the result
+    texts = {*map(ast.dump, references)}
+
+    def calls_old(node: ast.expr) -> bool:
+        return ast.dump(node) in texts
+
     names = [[each.arg for each in node.args.args] for node in (old, new)]
     bodies = [node.body[ast.get_docstring(node) is not None :] for node in (old, new)]
     shared = 0
