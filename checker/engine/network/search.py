@@ -9,7 +9,7 @@ from itertools import islice
 from random import Random
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import frozen
 
 from checker.engine.network.conditions import Unsupported, require_conditions, require_unbounded_code
 from checker.engine.network.properties import ClusterProperties, Goal
@@ -109,11 +109,15 @@ def search_cluster(
             covers_safety = all(
                 goal.kind == "sometimes" or goal.name not in search.undecided for goal in goals
             )
-            findings = Findings(
-                exploration, search.undecided, tables.group.sorts, tuple(notes), search.effort
+            return Findings(
+                exploration,
+                search.undecided,
+                tables.group.sorts,
+                tuple(notes),
+                search.effort,
+                covers_safety,
+                is_deadlock_free=exploration.complete and tables.has_restless_node(),
             )
-            is_deadlock_free = exploration.complete and tables.has_restless_node()
-            return evolve(findings, covers_safety=covers_safety, is_deadlock_free=is_deadlock_free)
 
 
 class _Done(BaseException):

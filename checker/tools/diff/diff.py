@@ -111,7 +111,6 @@ def _compare_pair(pair: VersionPair) -> Difference:
     methods = list_edits(*pair.matcher.code) or pair.methods
     new = _search_new(pair)
     properties, old = compare_properties(pair, new)
-    constants = dict(new.constants)
     skipped = {WarningCode.GOAL_NOT_CHECKED} if pair.is_unchanged() else set()  # it has the same goals
     weakened, parameters = (
         ({}, {}) if same else (list_weakened(pair, properties), find_narrowed_parameters(pair))
@@ -119,7 +118,7 @@ def _compare_pair(pair: VersionPair) -> Difference:
     diff = Difference(
         old=_title(pair.old, pair.new),
         new=_title(pair.new, pair.old),
-        constants=tuple(constants.items()),
+        constants=new.constants,
         other_constants=other_constants(pair.old_model, pair.new_model),
         methods=methods,
         same_steps=same,
