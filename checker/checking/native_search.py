@@ -130,7 +130,13 @@ def _compile_in_time(task: Task, reduction: Reduction | None, checks_order: bool
     try:
         with timed("compiling"), task.meter.ending_within(1.0):  # stopping a compilation loses no results
             model = compiled(
-                task.declaration, sorts, letters, poll, not options.is_large, checks_order=checks_order
+                task.declaration,
+                sorts,
+                letters,
+                poll,
+                not options.is_large,
+                checks_order=checks_order,
+                widest=options.widest,
             )
             if model.is_quick and is_worth_waiting_for(model.source):
                 path = build_optimised(model.source, poll)

@@ -27,7 +27,7 @@ from checker.compiler.ir.nodes import (
     Qualifier,
     Range,
 )
-from checker.compiler.ir.program import Program, without_running_mutant
+from checker.compiler.ir.program import Program, without_variables
 from checker.compiler.ir.scopes import free_variables
 from checker.compiler.ir.typing import is_unbounded
 from checker.lang.types import NOTHING, FiniteType, IntType, MapType, TupleType
@@ -115,10 +115,6 @@ def _constant_value(ctx: Context, value: Expr) -> int | None:
     for name, definition in reversed(ctx.definitions.items()):
         value = build.let(name, definition, value) if name in free_variables(value) else value
     try:
-        return (
-            None
-            if free_variables(value)
-            else int(Evaluator(without_running_mutant(program)).value(value, {}))
-        )
+        return None if free_variables(value) else int(Evaluator(without_variables(program)).value(value, {}))
     except (Stuck, KeyError):  # a function that calls itself is not in the unit yet
         return None

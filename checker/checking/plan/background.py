@@ -92,7 +92,7 @@ class Background:
     """The stages of one check that have been started early. Leaving the `with` block kills those that remain."""
 
     def __init__(self, check: Check) -> None:
-        self._check = check
+        self.check = check
         self._jobs: list[_Job] = []
 
     def __enter__(self) -> Self:
@@ -109,7 +109,7 @@ class Background:
 
         An outcome that `is_finding` ends the searches of a `preemptible` block.
         """
-        self._jobs.append(job := _Job(stage, arguments, Snapshot(type(self._check.model))))
+        self._jobs.append(job := _Job(stage, arguments, Snapshot(type(self.check.model))))
         if not self._may_fork():
             return
         from multiprocessing import Pipe
@@ -129,7 +129,7 @@ class Background:
     @contextmanager
     def preemptible(self) -> Iterator[None]:
         """Stop the searches in this block as soon as a child has a finding, which makes their outcome irrelevant."""
-        stop, flags = self._check.options.stopped, [job.has_finding for job in self._jobs]
+        stop, flags = self.check.options.stopped, [job.has_finding for job in self._jobs]
         assert isinstance(stop, Stop)
         stop.preempts = lambda: any(flag[0] for flag in flags if flag is not None)
         try:
@@ -140,14 +140,14 @@ class Background:
     def take(self, stage: Callable[..., T], *arguments: Any) -> T:
         """Return the outcome of a stage."""
         if (job := self._find(stage, arguments)) is None:
-            return stage(self._check, *arguments)
+            return stage(self.check, *arguments)
         try:
             self._wait(job)
             if job.outcomes:
                 outcome: T = job.outcomes[0]
                 return outcome
             with job.guesses.restored():
-                return stage(self._check, *arguments)
+                return stage(self.check, *arguments)
         finally:
             self._end(job)
 
@@ -174,14 +174,14 @@ class Background:
 
     def _may_fork(self) -> bool:
         """Code that needs the sandbox may import a module, which the cache of verdicts must learn of."""
-        options = self._check.options
+        options = self.check.options
         if (
             not (owns_process.get() and hasattr(os, "fork") and options.threads > 1)
             or options.budget.memory_gib
         ):
             return False
         with suppress(QuorateError):
-            return not declare_written(self._check.model).guard.needs_sandbox
+            return not declare_written(self.check.model).guard.needs_sandbox
         return False
 
     def _wait(self, job: _Job) -> None:
@@ -190,7 +190,7 @@ class Background:
             return
         from multiprocessing.connection import wait
 
-        stopped = self._check.options.stopped
+        stopped = self.check.options.stopped
         with suppress(OSError):
             job.connection.send("progress")
         while job.is_running:
@@ -208,10 +208,10 @@ class Background:
             job.is_running = False
             return
         if isinstance(message, WithLarger):
-            self._check.announce(message)
+            self.check.announce(message)
         elif not isinstance(message, Progress):
             job.outcomes, job.is_running = [message], False
-        elif (show := self._check.options.progress) is not None:
+        elif (show := self.check.options.progress) is not None:
             show(message)
 
     def _serve(
@@ -228,7 +228,7 @@ class Background:
             os.nice(NICENESS)
             watchdog.alive.clear()
             watching = watchdog.Watchdog(
-                self._check.seconds_left(), lambda: bool(interrupts) or os.getppid() != parent
+                self.check.seconds_left(), lambda: bool(interrupts) or os.getppid() != parent
             )
 
             def report(progress: Progress) -> None:
@@ -236,7 +236,7 @@ class Background:
                     connection.send(progress)
 
             check = evolve(
-                self._check, options=evolve(self._check.options, stopped=watching, progress=report)
+                self.check, options=evolve(self.check.options, stopped=watching, progress=report)
             )
             outcome = watching.run(lambda: job.stage(check, *job.arguments))
             if job.has_finding is not None and is_finding is not None:

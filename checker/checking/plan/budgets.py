@@ -79,6 +79,9 @@ UNCOMPILED_STATES = 25_000
 ROUNDS = 4
 """Maximum amount by which a search raises a bound."""
 
+SHARING_STATES = 50_000
+"""The instances share one library if the first search has at most this many states. Wider types slow a search down."""
+
 # -- instances beyond the claims of a spec, for `diff` and `prove` --
 
 FURTHER_STATES, FURTHER_PYTHON_STATES = 200_000, 5_000

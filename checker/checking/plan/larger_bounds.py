@@ -38,6 +38,7 @@ from checker.checking.plan.budgets import (
     PROPORTION,
     PROPORTIONAL_STATES,
     ROUNDS,
+    SHARING_STATES,
     UNCOMPILED_STATES,
     WALK_MARGIN,
 )
@@ -48,6 +49,7 @@ from checker.checking.plan.larger_instances import (
     all_raised,
     bounds_among,
     covers,
+    find_widest,
     first_round,
     list_conditions,
     list_declared,
@@ -215,6 +217,10 @@ class _Plan:
                 else None
             )
         self.has_searched, self.states.left = True, max(MULTIPLE * recheck.counts.distinct, MIN_STATES)
+        if recheck.counts.distinct <= SHARING_STATES:
+            recheck.widest = self.background.check.widest = find_widest(
+                recheck.model, self.bounds, self.declared
+            )
         stages = self._search_declared, self._search_first_round, self._search_further
         return self._run(*stages) if recheck.properties else None
 

@@ -13,11 +13,13 @@ from typing import Any, cast
 
 import attrs
 
+from checker.checking.plan.budgets import ROUNDS
 from checker.engine.declare import declare
+from checker.engine.search.options import WidestInstance
 from checker.engine.simulation.first_messages import make_room_to_start
 from checker.frontend.bounding import written_constants
 from checker.frontend.constants import constants_in, defaults_of
-from checker.frontend.reader import written_types
+from checker.frontend.reader import has_processes, written_types
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
@@ -121,6 +123,23 @@ def first_round(bounds: dict[str, int]) -> list[Larger]:
 def all_raised(bounds: dict[str, int], amount: int) -> Larger:
     """Return every bound raised by `amount`."""
     return tuple((name, value + amount) for name, value in bounds.items())
+
+
+def find_widest(
+    model: Model[Any], bounds: dict[str, int], declared: Sequence[Larger]
+) -> WidestInstance | None:
+    """Return the instance whose library can serve the raised bounds, and the declared instances of the same size.
+
+    A fault constant stays fixed, since its value removes actions. Lowered processes have new classes in each instance.
+    """
+    if has_processes(model):
+        return None
+    values, fixed = dict(all_raised(bounds, ROUNDS)), {*list_sizes(model), *relaxed_constants(type(model))}
+    for larger in declared:
+        if all(type(value) is int and name not in fixed for name, value in larger):
+            values |= {name: max(value, values.get(name, getattr(model, name))) for name, value in larger}
+    widest = raise_bounds(model, tuple(values.items())) if values else None
+    return None if widest is None else WidestInstance(widest, tuple(values))
 
 
 def without_in_flight(larger: Larger) -> Larger:

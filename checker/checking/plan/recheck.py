@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from typing import Any
 
-from attrs import Factory, define, evolve
+from attrs import Factory, define, evolve, field
 
 from checker.engine.search.budget import label_progress
-from checker.engine.search.options import CheckOptions
+from checker.engine.search.options import CheckOptions, WidestInstance
 from checker.lang.goals import Goal
 from checker.lang.model import Model
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
@@ -45,6 +45,7 @@ class Check:
     options: CheckOptions
     goals: Mapping[str, Goal]
     began: float
+    widest: WidestInstance | None = field(default=None, kw_only=True)
 
     def announce(self, attempt: WithLarger) -> None:
         """Tell the listener in `on_passes` of a search that has finished."""
@@ -72,6 +73,9 @@ class Check:
             advice=False,
             witnesses=False,
             cut_loops=False,  # only the warnings of the first check are reported
+            widest=self.widest
+            if self.widest and all(name in self.widest.variables for name, _ in larger)
+            else None,
         )
 
     def must_stop(self) -> bool:

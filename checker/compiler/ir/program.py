@@ -150,6 +150,15 @@ class Program:
     atoms: tuple[Predicate, ...] = ()
     markings: tuple[Marking, ...] = ()
     marks: int | None = None
+    variables: tuple[str, ...] = ()
+    """The integer constants that get their values at run time, from 0 up to those in `constants`.
+
+    If there are any, the upper bounds of the state and of the parameters may also be lowered at run time.
+    """
+
+    def is_variable(self, name: str) -> bool:
+        """True if the value of a constant is only known at run time."""
+        return name == RUNNING_MUTANT or name in self.variables
 
     def conditions(self) -> Iterator[Expr]:
         """Yield the top-level expression of every predicate and step-labelling rule."""
@@ -174,8 +183,8 @@ class Program:
         raise KeyError(name)
 
 
-def without_running_mutant(program: Program) -> Program:
-    """Remove the run-time mutant selector from the program's constants."""
+def without_variables(program: Program) -> Program:
+    """Remove the constants whose values are only known at run time."""
     return evolve(
-        program, constants=tuple(constant for constant in program.constants if constant[0] != RUNNING_MUTANT)
+        program, constants=tuple(each for each in program.constants if not program.is_variable(each[0]))
     )

@@ -15,10 +15,12 @@ from checker.engine.native.compiler import Compiler, require_compiler
 from checker.engine.native.cycles.search import LASSO_SEARCH
 from checker.engine.native.generate import generate_code
 from checker.engine.native.host import Codec
+from checker.engine.native.layout.bounds import LIMITS
 from checker.engine.native.library import Library
 from checker.engine.native.loading import copy_library
 from checker.engine.native.quick_build import model_unit
 from checker.engine.native.search_program import compile_for_search
+from checker.engine.search.options import WidestInstance
 from checker.engine.search.system import Orbit, State, Symmetry
 from checker.engine.temporal.alphabet import Letters
 from checker.frontend.declared import Declaration
@@ -34,7 +36,7 @@ class NativeModel:
 
     `bounds` maps the text of each bound to its number in C. A property's number is its index in `always`,
     `steps` or `sometimes`. `guesses` is saved with a search on disk. `is_quick` is true if the library is
-    not fully optimised.
+    not fully optimised. `limits` are the values of the array that a program with variables reads.
     """
 
     library: Library
@@ -48,6 +50,7 @@ class NativeModel:
     guesses: Sequence[Any] = ()
     is_quick: bool = False
     warnings: tuple[Diagnostic, ...] = ()
+    limits: Sequence[int] = ()
 
 
 def compiled(
@@ -58,6 +61,7 @@ def compiled(
     quick: bool = False,
     *,
     checks_order: bool = True,
+    widest: WidestInstance | None = None,
 ) -> NativeModel:
     """Compile and load a model, using the cache if possible.
 
@@ -65,7 +69,8 @@ def compiled(
     called while the C compiler runs. Raises SpecError `subset/...` or `native/...` if the spec cannot be
     compiled, and CallError `native/...` if there is no C compiler.
 
-    With `quick`, a model whose optimised library is not in the cache gets a quick build.
+    With `quick`, a model whose optimised library is not in the cache gets a quick build. With `widest`, it uses the
+    library of that instance if it can.
     """
     compiler = evolve(require_compiler(), quick=quick and not flags.has_fixed_level(), poll=poll)
     if letters is not None:
@@ -76,6 +81,11 @@ def compiled(
     if key is not None and key in _last_mutant:
         return _select_mutant(_last_mutant[key], declaration)
     program, warnings = compile_for_search(declaration, letters, checks_order=checks_order)
+    if widest is not None and letters is None and declaration.first is None and not warnings:
+        from checker.engine.native.shared_library import share_library  # which builds on this module
+
+        if (shared := share_library(program, widest, compiler, sorts)) is not None:
+            return shared
     model = evolve(native_model(optimise(program), compiler, sorts, declaration.first), warnings=warnings)
     if key is not None:
         _last_mutant.clear()
@@ -117,7 +127,11 @@ def _select_mutant(model: NativeModel, declaration: Declaration) -> NativeModel:
 
 
 def native_model(
-    program: Program, compiler: Compiler, sorts: Sequence[SortType] = (), first: State | None = None
+    program: Program,
+    compiler: Compiler,
+    sorts: Sequence[SortType] = (),
+    first: State | None = None,
+    limits: Sequence[int] = (),
 ) -> NativeModel:
     """Generate, compile and load a program. Raises SpecError `native/...` if it cannot be represented in C.
 
@@ -131,7 +145,7 @@ def native_model(
     path = cache.build(unit, evolve(compiler, quick=is_quick))
 
     bounds = {text: number for number, text in enumerate(code.packed.bounds, start=1)}
-    loaded = _load(path, first, code.codec)
+    loaded = _load(path, first, code.codec, limits)
     for name, _, value in program.constants:
         if name == RUNNING_MUTANT:
             loaded.set_variable(name, value)
@@ -147,31 +161,36 @@ def native_model(
         source,
         constants,
         is_quick=is_quick,
+        limits=limits,
     )
 
 
 def with_optimised_library(model: NativeModel, path: Path, declaration: Declaration) -> NativeModel:
     """Return a model with its quick library replaced by the optimised one at `path`."""
-    optimised = evolve(model, library=_load(path, declaration.first, model.codec), is_quick=False)
+    optimised = evolve(
+        model, library=_load(path, declaration.first, model.codec, model.limits), is_quick=False
+    )
     for key, shared in _last_mutant.items():
         if shared is model:
             _last_mutant[key] = optimised
     return _select_mutant(optimised, declaration)
 
 
-def _load(path: Path, first: State | None, codec: Codec) -> Library:
-    """Load a library. With `first`, load a private copy whose searches start from that state."""
-    if first is None:
+def _load(path: Path, first: State | None, codec: Codec, limits: Sequence[int]) -> Library:
+    """Load a library. With a `first` state for its searches, or with `limits`, load a private copy."""
+    if first is None and not limits:
         return Library(path)
-    words = codec.encode(first)
-    if words is None:
-        raise InternalError(f"{first!r} cannot be packed into the native state layout")
     copy = copy_library(path)
     try:
         loaded = Library(copy)
     finally:
         copy.unlink()
-    loaded.begin_with(words)
+    if limits:
+        loaded.set_array(LIMITS, limits)
+    if first is not None:
+        if (words := codec.encode(first)) is None:
+            raise InternalError(f"{first!r} cannot be packed into the native state layout")
+        loaded.begin_with(words)
     return loaded
 
 

@@ -57,7 +57,7 @@ def generate_code(program: Program, sorts: Sequence[SortType] = ()) -> Generated
     return Generated(
         "\n".join([emit(program, layouts, sorts), "#ifndef MODEL_UNIT", *mirrored, "#endif\n"]),
         Codec(layouts, program.state),
-        build_packed_state(layouts, program.state),
+        build_packed_state(layouts, program.state, program),
         tuple(action.name for action in program.actions),
         tuple(prop.name for prop in program.properties_of_kind("always")),
         tuple(prop.name for prop in program.properties_of_kind("step")),

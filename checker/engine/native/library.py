@@ -217,6 +217,10 @@ class Library:
         with suppress(ValueError):
             c_int.in_dll(self._loaded, name).value = value
 
+    def set_array(self, name: str, values: Sequence[int]) -> None:
+        """Fill a global array of the model."""
+        (c_int * len(values)).in_dll(self._loaded, name)[:] = values
+
     def packed(self, words: Words) -> Any:
         """Convert a packed state to a C array."""
         return (c_uint64 * self.facts.words)(*words)

@@ -50,6 +50,14 @@ class Walks:
     swarm: bool = False
 
 
+@frozen(eq=False)
+class WidestInstance:
+    """A model with the largest values that a series of searches gives the constants in `variables`."""
+
+    model: object
+    variables: tuple[str, ...]
+
+
 @frozen
 class CheckOptions:
     """How to check a model; `checker.api.check` documents each option. Raises CallError for invalid options.
@@ -58,7 +66,8 @@ class CheckOptions:
     Without `hangs`, only a state without successors is a deadlock. Without `advice`, a search that runs out of budget
     does not look for cheaper constants, which takes a new declaration for each. Without `witnesses`, the native engine
     rebuilds no trace for a `sometimes`. With `skips_trial`, `auto` starts natively, but unlike `engine="native"` it
-    still falls back to CPython if the spec cannot be compiled.
+    still falls back to CPython if the spec cannot be compiled. With `widest`, the native engine tries to use the
+    library of that instance.
     """
 
     properties: Sequence[str] | None = None
@@ -86,6 +95,7 @@ class CheckOptions:
     skips_trial: bool = False
     unbounded_network: bool = False
     any_crashes: bool = False
+    widest: WidestInstance | None = None
 
     def __attrs_post_init__(self) -> None:
         self._validate_values()

@@ -16,7 +16,7 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, For, Literal, Qualifier, Where, With
 from checker.compiler.ir.passes.analysis import Analysis
 from checker.compiler.ir.passes.rewriting import FactSet, bool_literal, is_literal, negate, rewrite_program
-from checker.compiler.ir.program import RUNNING_MUTANT, Program
+from checker.compiler.ir.program import Program
 from checker.compiler.ir.scopes import free_variables
 from checker.compiler.ir.traversal import map_operands, rewrite_bottom_up
 from checker.compiler.ir.typing import holds_identity, is_subtype, option_for, options, same_type
@@ -33,6 +33,7 @@ def fold_constants(program: Program) -> Program:
 class _Folder:
     def __init__(self, program: Program) -> None:
         self.constants = {name: value for name, _, value in program.constants}
+        self.is_variable = program.is_variable
         self.facts = Analysis(program)
 
     def fold(self, node: Expr, facts: FactSet) -> Expr:
@@ -78,7 +79,7 @@ def _constant(folder: _Folder, node: nodes.Constant, _: FactSet) -> Expr:
     value = folder.constants[node.name]
     return (
         node
-        if node.name == RUNNING_MUTANT or holds_identity(value)
+        if folder.is_variable(node.name) or holds_identity(value)
         else Literal(value, type=node.type, at=node.at)
     )
 

@@ -18,7 +18,8 @@ from checker.engine.native.emit.handlers import HANDLERS
 from checker.engine.native.emit.sinks import ReturnSink, SuccessorSink
 from checker.engine.native.emit.unit import Unit, format_comment
 from checker.engine.native.emit.value import Value, negate
-from checker.engine.native.layout.bounds import list_bound_sites
+from checker.engine.native.layout.bounds import format_limit_check, list_bound_sites
+from checker.lang.plain import is_text
 from checker.lang.types import SetType
 
 
@@ -69,8 +70,22 @@ def _emit_choices(body: Body, action: Transition, bound_count: int, emit_body: C
         emit_body()
         return
     choice = action.choices[bound_count]
+
+    def emit_rest() -> None:
+        _emit_limit_check(body, action, choice)
+        _emit_choices(body, action, bound_count + 1, emit_body)
+
     with cache_invariant_calls(body, action, bound_count):
-        _emit_choice_loop(body, choice, lambda: _emit_choices(body, action, bound_count + 1, emit_body))
+        _emit_choice_loop(body, choice, emit_rest)
+
+
+def _emit_limit_check(body: Body, action: Transition, choice: Choice) -> None:
+    """In a program with variables, skip a value that the instance's type lacks. In a domain, it is an error."""
+    program, layouts = body.unit.program, body.types.layouts
+    if program.variables and not is_text(choice.type) and list_bound_sites(layouts, choice.type):
+        value = body.argument(body.materialise(body.bindings[choice.name]))
+        test = format_limit_check(layouts, program, (action.name, choice.name), choice.type, value)
+        body.write(f"if ({test}) {'continue;' if choice.domain is None else body.escape()}")
 
 
 def _emit_choice_loop(body: Body, choice: Choice, emit_body: Callable[[], None]) -> None:

@@ -30,6 +30,7 @@ from checker.engine.native.emit.body import AssignSink, Body, Handlers, Sink, fo
 from checker.engine.native.emit.sinks import ReturnSink, SuccessorSink
 from checker.engine.native.emit.unit import EmittedFunction, Unit, format_comment
 from checker.engine.native.emit.value import Value, negate
+from checker.engine.native.layout.bounds import LIMITS
 from checker.engine.native.layout.literals import Unrepresentable
 from checker.lang.types import TupleType
 
@@ -51,6 +52,8 @@ def _constant(body: Body, node: Constant) -> Value:
     if node.name == RUNNING_MUTANT:
         body.unit.data_text[RUNNING_MUTANT] = f"int {RUNNING_MUTANT} = 0;\n"
         return Value(RUNNING_MUTANT, type_, low=0, wide=False)
+    if node.name in (variables := body.unit.program.variables):
+        return Value(f"{LIMITS}[{variables.index(node.name)}]", type_, low=0, high=value, wide=False)
     if body.types.is_scalar(type_):
         return body.literal(type_, value)
     return body.unit.static_value(type_, value, node.name)

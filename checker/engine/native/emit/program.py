@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from checker.compiler.ir.program import RUNNING_MUTANT, Program
+from checker.compiler.ir.program import Program
 from checker.engine.native.emit.actions import emit_interface
 from checker.engine.native.emit.unit import Unit
+from checker.engine.native.layout.bounds import LIMITS, list_limits
 from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.state import PackedState, build_packed_state
 from checker.engine.native.symmetry.unit import SymmetryCode, emit_symmetry
@@ -26,13 +27,14 @@ def emit(program: Program, layouts: Layouts, sorts: Sequence[SortType] = ()) -> 
     unit = Unit(program, layouts)
     layouts.name(program.state)
     entry_points = emit_interface(unit)
-    packed = build_packed_state(layouts, program.state)
+    packed = build_packed_state(layouts, program.state, program)
     symmetry = emit_symmetry(layouts, program.state, sorts)
     parts = [
         _format_header(program),
         _format_defines(unit, packed, symmetry),
         WARNING_PRAGMAS,
         '#include "model.h"\n',
+        _declare_limits(program, layouts),
         unit.text(),
         packed.text,
         symmetry.text if symmetry else "",
@@ -43,10 +45,17 @@ def emit(program: Program, layouts: Layouts, sorts: Sequence[SortType] = ()) -> 
     return "\n".join(part for part in parts if part)
 
 
+def _declare_limits(program: Program, layouts: Layouts) -> str:
+    if not program.variables:
+        return ""
+    size = len(program.variables) + sum(map(len, list_limits(layouts, program).values()))
+    return f"int {LIMITS}[{size}] = {{ 0 }};\n"
+
+
 def _format_header(program: Program) -> str:
     """Format the comment at the top of the generated file."""
     constants = ", ".join(
-        f"{name}={value!r}" for name, _, value in program.constants if name != RUNNING_MUTANT
+        f"{name}={value!r}" for name, _, value in program.constants if not program.is_variable(name)
     )
     return (
         f"/* {program.name}({constants}): generated from the spec.\n"

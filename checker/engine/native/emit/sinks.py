@@ -12,7 +12,7 @@ from checker.compiler.ir.nodes import Coerce, Expr
 from checker.compiler.ir.passes.rewriting import is_none_literal
 from checker.engine.native.emit.body import AssignSink, Body, Sink
 from checker.engine.native.emit.value import Value, dereference
-from checker.engine.native.layout.bounds import list_bound_sites
+from checker.engine.native.layout.bounds import format_limit_check, list_bound_sites
 from checker.lang.types import FiniteType, NoneType, RecordType
 
 
@@ -89,9 +89,12 @@ class SuccessorSink(Sink):
         sites = list_bound_sites(body.types.layouts, self.state)
         if cases := " ".join(f"case {n}:" for n, site in enumerate(sites, start=1) if site.is_open):
             # CPython widens a guessed bound; the search must not treat it as reached.
-            body.write(
-                f"switch ({body.test_out_of_bounds(state.with_type(self.state))}) {{ {cases} {body.escape()} }}"
-            )
+            program = body.unit.program
+            if program.variables:
+                site = format_limit_check(body.types.layouts, program, None, self.state, state.address)
+            else:
+                site = body.test_out_of_bounds(state.with_type(self.state))
+            body.write(f"switch ({site}) {{ {cases} {body.escape()} }}")
         if self.before is not None:
             self.before(body, state)
         body.write(f"{self.call}(worker, {state.address});")

@@ -25,7 +25,7 @@ from checker.compiler.ir.nodes import (
     Subsets,
 )
 from checker.compiler.ir.passes.analysis import Analysis
-from checker.compiler.ir.program import Function, Program, without_running_mutant
+from checker.compiler.ir.program import Function, Program, without_variables
 from checker.compiler.ir.traversal import binders, iter_subexpressions
 from checker.engine.native.emit import names
 from checker.engine.native.emit.access import TypeAccess
@@ -77,7 +77,7 @@ class Unit:
         self.escapes = False
         self.constants = {name: (type_, value) for name, type_, value in program.constants}
         self.analysis = Analysis(program)
-        self.evaluator = Evaluator(without_running_mutant(program))
+        self.evaluator = Evaluator(without_variables(program))
         self._functions = {function.name: function for function in program.functions}
         self.emitted: dict[str, EmittedFunction] = {}
         self._data: dict[tuple[FiniteType, Any], Value] = {}

@@ -15,7 +15,7 @@ from typing import Any
 
 from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.ir.nodes import Expr
-from checker.compiler.ir.program import Choice, Program, without_running_mutant
+from checker.compiler.ir.program import Choice, Program, without_variables
 from checker.compiler.ir.traversal import iter_subexpressions
 from checker.engine.native.layout import names
 from checker.engine.native.layout.c_syntax import Definition
@@ -53,7 +53,17 @@ MAX_UNION_NAME_LENGTH = 30
 
 _TYPE_DEFINITION_KEYS = {"type", "tag"}
 
-BOUND_DEPENDENT_OPERATIONS = {"rank", "unrank", "support", "bound", "code", "decode", "pack", "unpack"}
+BOUND_DEPENDENT_OPERATIONS = {
+    "rank",
+    "unrank",
+    "support",
+    "bound",
+    "limit",
+    "code",
+    "decode",
+    "pack",
+    "unpack",
+}
 """Operations whose code depends on the bounds of a type, not only on its C representation."""
 
 
@@ -66,7 +76,7 @@ class BaseLayouts(ABC):
         declared = _list_declared_types(program) if program else ()
         mentioned = tuple(dict.fromkeys([*types, *declared, *(node.type for node in nodes)]))
         self.shapes = Shapes(state_types)
-        evaluator = Evaluator(without_running_mutant(program)) if program else None
+        evaluator = Evaluator(without_variables(program)) if program else None
         self.limits = Capacities(self.shapes, mentioned, nodes, evaluator)
         self.widths = Widths(self.shapes, self.limits)
         self.names = names.GlobalNames(letters=program is not None and program.marks is not None)

@@ -3,15 +3,20 @@
 The `bound_` function of a type returns 0, or the 1-based number of the site where the value is out of bounds.
 A site is a path into the type with the keys omitted, as in the reference engine
 (`checker.engine.search.bounds.general_path`). Sites with the same text count as one bound.
+
+A `limit_` function does the same for a narrower type, and reads the upper bound of each site from an array.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
+from itertools import takewhile
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
+from checker.compiler.ir.program import Program
 from checker.engine.native.layout.base import BaseLayouts
 from checker.engine.native.layout.c_syntax import Definition, OperationHandlers, build_function, format_switch
 from checker.engine.native.layout.canonical import canonical_options
@@ -38,16 +43,18 @@ from checker.lang.types import (
 class BoundSite:
     """A bounded value inside a type: the path to it, and the text of its bound.
 
-    `is_open` is true for a guessed bound that CPython can still widen.
+    `is_open` is true for a guessed bound that CPython can still widen. `limit` is the upper bound, if a `limit_`
+    function reads it.
     """
 
     path: str
     bound: str
     is_open: bool = False
+    limit: int | None = None
 
     def with_prefix(self, prefix: str) -> BoundSite:
         """Return a copy with `prefix` prepended to the path."""
-        return BoundSite(prefix + self.path, self.bound, self.is_open)
+        return evolve(self, path=prefix + self.path)
 
     def __str__(self) -> str:
         return f"{self.path}: {self.bound}"
@@ -79,7 +86,7 @@ def _union_sites(layouts: BaseLayouts, type_: UnionType) -> list[BoundSite]:
 
 def _sequence_sites(layouts: BaseLayouts, type_: SeqType) -> list[BoundSite]:
     length = (
-        [BoundSite("", f"length <= {type_.limit}{type_.origin}", type_.guess is Guess.OPEN)]
+        [BoundSite("", f"length <= {type_.limit}{type_.origin}", type_.guess is Guess.OPEN, type_.limit)]
         if type_.limit is not None
         else []
     )
@@ -99,7 +106,9 @@ def _size_site(type_: SetType | BagType) -> list[BoundSite]:
     universe_size = count_values(type_.item) if isinstance(type_, SetType) else None
     if type_.capacity is None or (universe_size is not None and universe_size <= type_.capacity):
         return []
-    return [BoundSite("", f"size <= {type_.capacity}{type_.origin}", type_.guess is Guess.OPEN)]
+    return [
+        BoundSite("", f"size <= {type_.capacity}{type_.origin}", type_.guess is Guess.OPEN, type_.capacity)
+    ]
 
 
 def _map_sites(layouts: BaseLayouts, type_: MapType) -> list[BoundSite]:
@@ -110,14 +119,16 @@ def _map_sites(layouts: BaseLayouts, type_: MapType) -> list[BoundSite]:
 
 def _bag_sites(layouts: BaseLayouts, type_: BagType) -> list[BoundSite]:
     copies = (
-        [] if type_.max_count is None else [BoundSite("[]", f"copies <= {type_.max_count}{type_.origin}")]
+        []
+        if type_.max_count is None
+        else [BoundSite("[]", f"copies <= {type_.max_count}{type_.origin}", limit=type_.max_count)]
     )
     return [*_nested_sites(layouts, type_.item, "{}"), *_size_site(type_), *copies]
 
 
 _SITES: dict[str, Callable[[BaseLayouts, Any], list[BoundSite]]] = {
     "int": lambda layouts, type_: (
-        [BoundSite("", str(type_), type_.guess is Guess.OPEN)] if type_.low is not None else []
+        [BoundSite("", str(type_), type_.guess is Guess.OPEN, type_.high)] if type_.low is not None else []
     ),
     "record": _fields_sites,
     "tuple": _tuple_sites,
@@ -135,108 +146,171 @@ _SITES: dict[str, Callable[[BaseLayouts, Any], list[BoundSite]]] = {
 # -- code generation -------------------------------------------------------------------------------
 
 
-def _test_out_of_bounds(type_: IntType, lvalue: str) -> str:
-    """Return a C test for an out-of-bounds integer, or "" if its storage type cannot hold one."""
-    bits = storage_bits(type_)
-    tests = []
-    if type_.low is not None and type_.low > -(2 ** (bits - 1)):
-        tests.append(f"{lvalue} < {type_.low}")
-    if type_.high is not None and type_.high < 2 ** (bits - 1) - 1:
-        tests.append(f"{lvalue} > {type_.high}")
-    return " || ".join(tests)
+@frozen
+class _Checks:
+    """Generates the functions of one operation: "bound" or "limit"."""
 
+    layouts: BaseLayouts
+    operation: str
 
-def _emit_check(layouts: BaseLayouts, type_: FiniteType, lvalue: str, base: int) -> str:
-    """Return a C statement that returns the site number if `lvalue` is out of bounds, or "" if it cannot be.
+    def _format_limit(self, limit: int, number: int) -> str:
+        return f"limit[{number - 1}]" if self.operation == "limit" else str(limit)
 
-    Site numbers start at `base + 1`.
-    """
-    if isinstance(type_, IntType):
-        test = _test_out_of_bounds(type_, lvalue)
-        return f"if ({test}) return {base + 1};" if test else ""
-    if is_text(type_) or not list_bound_sites(layouts, type_):
-        return ""
-    call = layouts.call("bound", type_, layouts.argument(type_, lvalue))
-    plus = f"{base} + " if base else ""
-    return f"if ((bound = {call})) return {plus}bound;"
+    def _count_sites(self, type_: FiniteType) -> int:
+        return len(list_bound_sites(self.layouts, type_))
 
+    def _test_integer(self, type_: IntType, lvalue: str, number: int) -> str:
+        """Return a C test for an out-of-bounds integer, or "" if its storage type cannot hold one."""
+        bits = storage_bits(type_)
+        tests = []
+        if type_.low is not None and type_.low > -(2 ** (bits - 1)):
+            tests.append(f"{lvalue} < {type_.low}")
+        if type_.high is not None and (self.operation == "limit" or type_.high < 2 ** (bits - 1) - 1):
+            tests.append(f"{lvalue} > {self._format_limit(type_.high, number)}")
+        return " || ".join(tests)
 
-def _define_check(layouts: BaseLayouts, type_: FiniteType, lines: list[str]) -> Definition:
-    body = [line for line in lines if line]
-    declarations = ["int bound;"] if any("bound = " in line for line in body) else []
-    used = any("value" in line for line in body)
-    parameter = [layouts.parameter(type_, "value")]
-    name = f"bound_{layouts.exact_label(type_)}"
-    end = [] if body and body[-1].startswith("return") else ["return 0;"]
-    return build_function(
-        name, "int", parameter, [*declarations, *([] if used else ["(void)value;"]), *body, *end]
-    )
+    def _check(self, type_: FiniteType, lvalue: str, base: int = 0) -> str:
+        """Return a C statement that returns the site number if `lvalue` is out of bounds, or "" if it cannot be.
 
+        Site numbers start at `base + 1`.
+        """
+        if isinstance(type_, IntType):
+            test = self._test_integer(type_, lvalue, base + 1)
+            return f"if ({test}) return {base + 1};" if test else ""
+        if is_text(type_) or not self._count_sites(type_):
+            return ""
+        limits = [f"limit + {base}"] if self.operation == "limit" else []
+        call = self.layouts.call(self.operation, type_, self.layouts.argument(type_, lvalue), *limits)
+        plus = f"{base} + " if base else ""
+        return f"if ((bound = {call})) return {plus}bound;"
 
-def _fields(layouts: BaseLayouts, type_: FiniteType) -> Definition:
-    lines, base = [], 0
-    for name, inner in struct_members(layouts, type_):
-        lines.append(_emit_check(layouts, inner, f"value->{name}", base))
-        base += len(list_bound_sites(layouts, inner))
-    return _define_check(layouts, type_, lines)
+    def _check_size(self, size: str, limit: int | None, number: int) -> str:
+        return "" if limit is None else f"if ({size} > {self._format_limit(limit, number)}) return {number};"
 
+    def _define(self, type_: FiniteType, lines: list[str]) -> Definition:
+        body = [line for line in lines if line]
+        declarations = ["int bound;"] if any("bound = " in line for line in body) else []
+        parameters = {"value": self.layouts.parameter(type_, "value")}
+        if self.operation == "limit":
+            parameters["limit"] = "const int *limit"
+        unused = [f"(void){name};" for name in parameters if not any(name in line for line in body)]
+        name = f"{self.operation}_{self.layouts.exact_label(type_)}"
+        return build_function(
+            name, "int", [*parameters.values()], [*declarations, *unused, *body, "return 0;"]
+        )
 
-def _union(layouts: BaseLayouts, type_: UnionType) -> Definition:
-    arms, base = [], 0
-    for option in canonical_options(type_):
-        statement = _emit_check(layouts, option, f"value->{payload_member(layouts, option)}", base)
-        base += len(list_bound_sites(layouts, option))
-        if statement:
-            arms.append((layouts.tag(option), f"{statement}\nbreak;"))
-    return _define_check(layouts, type_, [format_switch("value->tag", arms)])
+    def integer(self, type_: IntType) -> Definition:
+        return self._define(type_, [self._check(type_, "value")])
+
+    def fields(self, type_: FiniteType) -> Definition:
+        lines, base = [], 0
+        for name, inner in struct_members(self.layouts, type_):
+            lines.append(self._check(inner, f"value->{name}", base))
+            base += self._count_sites(inner)
+        return self._define(type_, lines)
+
+    def union(self, type_: UnionType) -> Definition:
+        arms, base = [], 0
+        for option in canonical_options(type_):
+            statement = self._check(option, f"value->{payload_member(self.layouts, option)}", base)
+            base += self._count_sites(option)
+            if statement:
+                arms.append((self.layouts.tag(option), f"{statement}\nbreak;"))
+        return self._define(type_, [format_switch("value->tag", arms)])
+
+    def sequence(self, type_: SeqType) -> Definition:
+        items = _loop("value->length", self._check(type_.item, "value->item[i]"))
+        end = self._check_size("value->length", type_.limit, self._count_sites(type_.item) + 1)
+        return self._define(type_, [items if self.layouts.capacity(type_) else "", end])
+
+    def set(self, type_: SetType) -> Definition:
+        layouts, lines = self.layouts, []
+        if layouts.representation(type_) == "array":
+            lines.append(_loop("value->length", self._check(type_.item, "value->item[i]")))
+        elif self.operation == "limit" and (
+            check := self._check(type_.item, layouts.dereference(type_.item, "item"))
+        ):
+            advance = layouts.call("next", type_, "value", "&cursor", "&item")
+            lines += [
+                f"{layouts.parameter(type_.item, 'item')};",
+                f"for (int cursor = 0; {advance};)\n    {check}",
+            ]
+        if _size_site(type_):
+            size = layouts.call("size", type_, "value")
+            lines.append(self._check_size(size, type_.capacity, self._count_sites(type_.item) + 1))
+        return self._define(type_, lines)
+
+    def map(self, type_: MapType) -> Definition:
+        keys = self.layouts.key_count(type_)
+        return self._define(
+            type_, [_loop(str(keys), self._check(type_.value, "value->at[i]") if keys else "")]
+        )
+
+    def bag(self, type_: BagType) -> Definition:
+        number = self._count_sites(type_.item) + 1
+        lines = [_loop("value->length", self._check(type_.item, "value->entry[i].item"))]
+        if _size_site(type_):
+            lines.append(self._check_size(self.layouts.call("total", type_, "value"), type_.capacity, number))
+            number += 1
+        lines.append(
+            _loop("value->length", self._check_size("value->entry[i].count", type_.max_count, number))
+        )
+        return self._define(type_, lines)
 
 
 def _loop(count: str, statement: str) -> str:
     return f"for (int i = 0; i < {count}; i++)\n    {statement}" if statement else ""
 
 
-def _sequence(layouts: BaseLayouts, type_: SeqType) -> Definition:
-    number = len(list_bound_sites(layouts, type_.item)) + 1
-    items = _loop("value->length", _emit_check(layouts, type_.item, "value->item[i]", 0))
-    end = f"if (value->length > {type_.limit}) return {number};" if type_.limit is not None else ""
-    return _define_check(layouts, type_, [items if layouts.capacity(type_) else "", end])
+_GENERATORS: dict[str, Callable[[_Checks, Any], Definition]] = {
+    "int": _Checks.integer,
+    "record": _Checks.fields,
+    "tuple": _Checks.fields,
+    "union": _Checks.union,
+    "sequence": _Checks.sequence,
+    "bits": _Checks.set,
+    "words": _Checks.set,
+    "array": _Checks.set,
+    "map": _Checks.map,
+    "bag": _Checks.bag,
+}
 
 
-def _set(layouts: BaseLayouts, type_: SetType) -> Definition:
-    lines, number = [], len(list_bound_sites(layouts, type_.item)) + 1
-    if layouts.representation(type_) == "array":
-        lines.append(_loop("value->length", _emit_check(layouts, type_.item, "value->item[i]", 0)))
-    if _size_site(type_):
-        lines.append(f"if ({layouts.call('size', type_, 'value')} > {type_.capacity}) return {number};")
-    return _define_check(layouts, type_, lines)
-
-
-def _map(layouts: BaseLayouts, type_: MapType) -> Definition:
-    statement = _emit_check(layouts, type_.value, "value->at[i]", 0) if layouts.key_count(type_) else ""
-    return _define_check(layouts, type_, [_loop(str(layouts.key_count(type_)), statement)])
-
-
-def _bag(layouts: BaseLayouts, type_: BagType) -> Definition:
-    number = len(list_bound_sites(layouts, type_.item)) + 1
-    lines = [_loop("value->length", _emit_check(layouts, type_.item, "value->entry[i].item", 0))]
-    if _size_site(type_):
-        total = layouts.call("total", type_, "value")
-        lines.append(f"if ({total} > {type_.capacity}) return {number};")
-        number += 1
-    if type_.max_count is not None:
-        test = f"if (value->entry[i].count > {type_.max_count}) return {number};"
-        lines.append(_loop("value->length", test))
-    return _define_check(layouts, type_, lines)
+def _generate(operation: str, layouts: BaseLayouts, type_: FiniteType) -> Definition:
+    return _GENERATORS[layouts.representation(type_)](_Checks(layouts, operation), type_)
 
 
 HANDLERS: OperationHandlers = {
-    ("bound", "record"): _fields,
-    ("bound", "tuple"): _fields,
-    ("bound", "union"): _union,
-    ("bound", "sequence"): _sequence,
-    ("bound", "bits"): _set,
-    ("bound", "words"): _set,
-    ("bound", "array"): _set,
-    ("bound", "map"): _map,
-    ("bound", "bag"): _bag,
+    (operation, representation): partial(_generate, operation)
+    for operation in ("bound", "limit")
+    for representation in _GENERATORS
 }
+
+
+# -- the array of a program with variables -----------------------------------------------------------
+
+LIMITS = "quorate_limits"
+"""The C array that has the values of `Program.variables`, followed by the limits of the state and of each parameter."""
+
+Owner = tuple[str, str] | None
+"""An action and one of its parameters, or None for the state."""
+
+
+def list_limits(layouts: BaseLayouts, program: Program) -> dict[Owner, list[BoundSite]]:
+    """Return the sites of the state and of each parameter, in the order of `LIMITS`."""
+    choices = {
+        (step.name, choice.name): choice.type
+        for step in (*program.initial, *program.actions)
+        for choice in step.choices
+    }
+    types: dict[Owner, FiniteType] = {None: program.state, **dict(sorted(choices.items()))}
+    return {owner: list_bound_sites(layouts, type_) for owner, type_ in types.items()}
+
+
+def format_limit_check(
+    layouts: BaseLayouts, program: Program, owner: Owner, type_: FiniteType, value: str
+) -> str:
+    """Return a C expression for the number of the first limit that a state or an argument exceeds, or 0."""
+    before = takewhile(lambda pair: pair[0] != owner, list_limits(layouts, program).items())
+    offset = len(program.variables) + sum(len(sites) for _, sites in before)
+    return layouts.call("limit", type_, value, f"{LIMITS} + {offset}")

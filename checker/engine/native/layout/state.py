@@ -9,7 +9,8 @@ from collections.abc import Sequence
 
 from attrs import frozen
 
-from checker.engine.native.layout.bounds import list_bound_sites
+from checker.compiler.ir.program import Program
+from checker.engine.native.layout.bounds import format_limit_check, list_bound_sites
 from checker.engine.native.layout.c_syntax import wrap_items
 from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.shapes import WORD
@@ -32,12 +33,20 @@ class PackedState:
     text: str
 
 
-def build_packed_state(layouts: Layouts, type_: RecordType) -> PackedState:
-    """Generate the packing code for a program's state type, which is called `State` in C."""
+def build_packed_state(layouts: Layouts, type_: RecordType, program: Program | None = None) -> PackedState:
+    """Generate the packing code for a state type, which is called `State` in C.
+
+    If its `program` has variables, a state must be within their limits.
+    """
     bits = _state_width(layouts, type_)
     texts = [str(site).removeprefix(".") for site in list_bound_sites(layouts, type_)]
     numbered = tuple(dict.fromkeys(texts))
-    pack = _pack(layouts, type_, bits, [numbered.index(text) + 1 for text in texts])
+    check = ""
+    if texts and program is not None and program.variables:
+        check = format_limit_check(layouts, program, None, type_, "s")
+    elif texts:
+        check = layouts.call("bound", type_, "s")
+    pack = _pack(layouts, type_, bits, check, [numbered.index(text) + 1 for text in texts])
     text = f"{pack}\n{_unpack(layouts, type_, bits)}"
     return PackedState(bits, count_words(bits), numbered, text)
 
@@ -64,10 +73,10 @@ def count_words(bits: int) -> int:
     return max(-(-bits // WORD), 1)
 
 
-def _pack(layouts: Layouts, type_: RecordType, bits: int, numbers: Sequence[int]) -> str:
+def _pack(layouts: Layouts, type_: RecordType, bits: int, check: str, numbers: Sequence[int]) -> str:
     lines = []
     if numbers:
-        lines.append(f"int bound = {layouts.call('bound', type_, 's')};")
+        lines.append(f"int bound = {check};")
         if list(numbers) == list(range(1, len(numbers) + 1)):
             lines.append("if (bound) return bound;")
         else:
