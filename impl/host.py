@@ -91,7 +91,7 @@ class Host:
         self._writer = ThreadPoolExecutor(1, thread_name_prefix="disk")  # one thread keeps writes in order
         self._loop = loop = asyncio.get_running_loop()
         self._timers = Timers(
-            delays, SystemRandom(), loop.time, loop.call_later, self._enqueue, idle_slowdown
+            delays, SystemRandom(), loop.time, loop.call_later, self._enqueue, idle_slowdown, node.countdowns
         )
         self._heartbeat = heartbeat
         _, self._heartbeat_interval = delays.get(heartbeat, (0, 0))

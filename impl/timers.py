@@ -1,7 +1,7 @@
 """The timers of one node, driven by a real or a simulated clock.
 
-A protocol sets a timer without a duration, because it must be correct whenever the timer fires. The operator
-configures a range for each timer, and each timeout is drawn at random from that range so that nodes do not
+A timer with a duration only wakes the node, which has its deadline (`impl.countdowns`). With any other, a protocol must be
+correct whenever it fires. The operator configures a range for each of those, and each timeout is drawn at random from that range so that nodes do not
 act in lockstep.
 
 A service with many instances can slow down the timers of those that no client uses.
@@ -15,12 +15,15 @@ from random import Random
 from typing import Any
 
 from checker.lang import CancelTimer, SetTimer, Timeout
+from impl.countdowns import Countdowns
 from impl.node import Effect, Input, Instance
 
 Delays = Mapping[Any, tuple[float, float]]
 """The timeout range of each timer, in seconds. A timer without a range never fires by itself."""
 AWAKE_S = 2.0
 """Seconds after `Timers.wake` until an instance is idle."""
+MIN_WAIT_S = 0.001
+"""The shortest wait for a deadline that an event loop, which rounds times, has woken up for too early."""
 
 
 class Timers:
@@ -34,9 +37,11 @@ class Timers:
         after: Callable[[float, Callable[[], None]], Any],
         fire: Callable[[Input], None],
         idle_slowdown: float = 1,
+        countdowns: Countdowns | None = None,
     ) -> None:
         """The timeouts of an idle instance are `idle_slowdown` times as long."""
         self._idle_slowdown = idle_slowdown
+        self._countdowns = countdowns
         self._awake_until: dict[Instance, float] = {}
         self._delays = delays
         self._rng = rng
@@ -54,8 +59,14 @@ class Timers:
                 key = (instance, effect.timer)
                 self._versions[key] += 1
                 self._deadlines.pop(key, None)
-                if isinstance(effect, SetTimer) and effect.timer in self._delays:
+                if (seconds := self._find_countdown(key)) is not None:
+                    self._deadlines[key] = self._now() + seconds
+                    self._wait(key, seconds)
+                elif isinstance(effect, SetTimer) and effect.timer in self._delays:
                     self._set(key)
+
+    def _find_countdown(self, key: tuple[Instance, Any]) -> float | None:
+        return None if self._countdowns is None else self._countdowns.find_seconds_left(*key)
 
     def postpone(self, timers: Collection[Any]) -> None:
         """Restart those of the given timers that are running. Call it while a large message is still arriving."""
@@ -107,7 +118,8 @@ class Timers:
         deadline = self._deadlines.get(key)
         if deadline is None:
             return
-        remaining = deadline - self._now()
+        countdown = self._find_countdown(key)
+        remaining = deadline - self._now() if countdown is None else countdown and max(countdown, MIN_WAIT_S)
         if remaining > 0:
             self._wait(key, remaining)
         else:

@@ -19,6 +19,7 @@ from checker.checking.caveats import action_coverage, declaration_warnings, sear
 from checker.checking.decisive import decisive_step
 from checker.checking.drawn_trace import format_label as format_label
 from checker.checking.drawn_trace import trace_of as trace_of
+from checker.checking.unexplained import explain_operations
 from checker.checking.unfinished import summarise_unfinished
 from checker.engine.search.behaviour import gc_paused
 from checker.engine.search.search import DEADLOCK
@@ -27,6 +28,7 @@ from checker.engine.temporal.refinement.mapping import Mapping
 from checker.engine.why.explain import explain_deadlock, explain_false, explain_step
 from checker.frontend.declared import Declaration, Property, Temporal
 from checker.frontend.display.process_view import ProcessView
+from checker.lang.consistency import list_consistency_models
 from checker.lang.errors import counted
 from checker.result.cluster import measure_cluster
 from checker.result.diagnostics import Diagnostic, NoteCode
@@ -254,6 +256,8 @@ class _VerdictBuilder:
         trace = self._trace(violation, "counterexample")
         if prop.kind == "step":
             why = explain_step(self.declaration, prop, violation.behaviour)
+        elif (model := list_consistency_models(type(self.declaration.model)).get(prop.name)) is not None:
+            why = explain_operations(self.declaration, model, violation.behaviour[-1].state)
         else:
             why = explain_false(self.declaration, prop, violation.behaviour)
         trace = evolve(trace, decisive=decisive_step(self.declaration, violation.behaviour, prop.name))

@@ -67,7 +67,7 @@ def command(
 
     For a service with keys or counters, the history is checked
     against the service's own guarantees. For a spec, clients send random requests. The command checks the journals, the
-    invariants, and that no handler failed, but not the replies.
+    invariants, that no handler failed, and the replies if the spec declares a consistency model.
 
     The folder keeps the journals, and the history for `quorate history check`. Ctrl-C ends the run early and
     checks the results so far.
@@ -116,6 +116,11 @@ def command(
         problems[1] = NONE_COMPLETED
     elif model:
         problems |= _check_history(run.history, model, folder, params["seconds"], is_store=is_store)
+    declared = _check_declared(run.history, folder, params["seconds"]) if completed else []
+    for verdict, code in declared:
+        click.echo(verdict, file=reports())
+        if code:
+            problems.setdefault(code, verdict.partition(":")[0])
     if run.violation:
         click.echo(run.violation, file=reports())
         problems.setdefault(1, "the client history has a violation")
@@ -128,9 +133,8 @@ def command(
         problems.setdefault(
             code, "a node did not follow the protocol" if is_store else "the journals violate the spec"
         )
-    checked = model or (
-        "converged" if service == COUNTER else f"{text.splitlines()[0]}; replies were not checked"
-    )
+    replies = "; ".join(verdict for verdict, _ in declared) or "replies were not checked"
+    checked = model or ("converged" if service == COUNTER else f"{text.splitlines()[0]}; {replies}")
     if params["wipe"]:
         wiped = len(run.noticed) + len(run.unnoticed)
         click.echo(f"{len(run.noticed)} of {counted(wiped, 'wiped node')} refused", file=reports())
@@ -163,6 +167,32 @@ def _check_history(
     if code == 1:
         return {code: "the client history has a violation"}
     return {code: "the check of the client history did not finish"} if code else {}
+
+
+def _check_declared(history: list[dict[str, Any]], folder: Path, run_s: float) -> list[tuple[str, int]]:
+    """Return a verdict and an exit code for each consistency model that the cluster's spec declares."""
+    from checker.lang.consistency import list_consistency_models
+    from checker.tools.history import Budget, Operation, Outcome
+    from checker.tools.history.declared import check_declared
+    from impl.torture.workloads import ProtocolWorkload
+
+    spec = load_spec(folder)
+    if spec is None or not (models := [*list_consistency_models(spec).values()]):
+        return []
+    workload, invoked, operations = ProtocolWorkload(folder), {}, []
+    for event in history:
+        if event["type"] == "invoke":
+            invoked[event["process"]] = event["time"]
+        elif event["type"] != "fail":
+            (request, reply), node = workload.decode(event), event.get("node")
+            outcome = Outcome.OK if reply is not None and models[0].counts(type(reply)) else Outcome.UNKNOWN
+            # A client may ask another node each time, and an unanswered request is followed by none.
+            session = (
+                f"{event['process']} at {node}" if outcome is Outcome.OK else f"pending {len(operations)}"
+            )
+            times = invoked[event["process"]], event["time"]
+            operations.append(Operation(session, "request", request, reply, node, *times, outcome))
+    return [check_declared(each, operations, Budget(CHECK_EXTRA_S + run_s).start_meter()) for each in models]
 
 
 def load_spec(folder: Path) -> type[Any] | None:

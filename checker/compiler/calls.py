@@ -23,6 +23,7 @@ from checker.compiler.scope import Closure, Function, Keywords, Scope
 from checker.compiler.sequences import check_arguments
 from checker.compiler.sources import MISSING, plain
 from checker.compiler.targets import as_tuple
+from checker.lang import operations
 from checker.lang.errors import MANUAL
 from checker.lang.hints import Place
 from checker.lang.introspection import is_record_class
@@ -206,7 +207,8 @@ def _call_static(
             "Take the member as an action parameter, or store it in the state.",
             ctx.at(node),
         )
-    is_library = str(getattr(callee, "__module__", "")).startswith("checker.lang.")
+    module = str(getattr(callee, "__module__", ""))
+    is_library = module.startswith("checker.lang.") and module != operations.__name__
     if not is_library and (isinstance(callee, FunctionType) or plain(callee) is not None):
         return call_function(ctx, callee, node, scope)
     raise _unsupported_call(ctx, node)

@@ -17,6 +17,7 @@ from checker.frontend.picture_hooks import picture_hooks
 from checker.lang.cluster import Cluster
 from checker.lang.model import Model
 from checker.lang.protocol import Send
+from checker.lang.system_cluster import list_environment_methods
 from checker.lang.values import order
 from checker.lang.views import TraceStep, format_value
 from checker.lang.world import Asking, Copy, Firing, Packet, Starting, Unwritten
@@ -87,7 +88,11 @@ def build_caption(
     """
     try:
         step = build_step(model, action, arguments, before, after)
-        if isinstance(model, Cluster) and step.node is not None and hasattr(Cluster, action):
+        if (
+            isinstance(model, Cluster)
+            and step.node is not None
+            and action in list_environment_methods(type(model))
+        ):
             return _describe_node_step(model, step)
         return _call_hook(model, step)
     except Exception as error:
@@ -137,6 +142,8 @@ def _describe_event(model: Model[Any], step: TraceStep) -> str:
         return f"The {format_text(model, step.timer).replace('_', ' ')} timer of {step.node} fires."
     if step.command is not None:
         return f"{step.node} gets a client's request: {format_text(model, step.command)}."
+    if step.action == "node_loses_disk":
+        return f"{step.node} loses its disk."
     return (
         f"{step.node} crashes." if step.action == "node_crashes" else f"{step.node} restarts from its disk."
     )

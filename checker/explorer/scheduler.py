@@ -24,6 +24,7 @@ from checker.explorer.simulator import Choice, Simulator, TraceState, fold
 from checker.explorer.steps import DELIVER, offer_commands
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster
+from checker.lang.node_class import list_countdowns
 from checker.lang.protocol import SetTimer
 from checker.lang.views import format_value
 from checker.lang.world import Asking, Firing, Packet
@@ -186,7 +187,9 @@ def list_timers(simulator: Simulator, states: Sequence[TraceState], isolated: Co
             first = first or choice.arguments
     return [
         {"node": show(node), "text": format_text(simulator.model, timer), "next": (node, timer) == first}
+        | ({"ticks": countdowns[timer]} if timer in countdowns else {})
         for node in world.timers
+        for countdowns in [list_countdowns(world.nodes[node])]
         for timer in sorted(world.timers[node], key=show)
     ]
 

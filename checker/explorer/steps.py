@@ -27,6 +27,7 @@ from checker.frontend.declared import Action
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster
 from checker.lang.processes import has_optional_faults
+from checker.lang.system_cluster import list_environment_methods
 from checker.result.codec import encode
 
 DELIVER = "network_delivers"
@@ -170,22 +171,22 @@ MAX_ARGUMENTS = 40
 
 
 CLUSTER_GUARDS = {
-    "timer_fires": "this timer is not set",
+    "timer_fires": "this timer is not set or not due",
     "client_requests": "the node does not accept this request now",
     "node_crashes": "the node is already down",
     "node_restarts": "the node is not down",
+    "node_loses_disk": "the node is not down, or no more disks may be lost",
+    "time_passes": "a timer or a message is due, or nothing counts down",
 }
 """Descriptions of the guards of `Cluster`, whose source code would mean little to someone reading a protocol."""
 
 
 def _describe_cluster_guard(simulator: Simulator, action: Action) -> str | None:
     """Return the description of a built-in `Cluster` guard, or None if the model defines the action itself."""
-    own = vars(Cluster).get(action.name)
-    return (
-        CLUSTER_GUARDS.get(action.name)
-        if isinstance(simulator.model, Cluster) and own is action.function
-        else None
-    )
+    if not isinstance(simulator.model, Cluster):
+        return None
+    own = list_environment_methods(type(simulator.model)).get(action.name)
+    return CLUSTER_GUARDS.get(action.name) if own is action.function else None
 
 
 def group_disabled_steps(simulator: Simulator, state: State) -> list[dict[str, Any]]:

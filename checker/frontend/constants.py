@@ -19,6 +19,7 @@ from checker.lang.model import Model
 from checker.lang.plain import is_plain
 from checker.lang.records import is_frozen
 from checker.lang.resolve import Resolver
+from checker.lang.system_cluster import SystemCluster
 from checker.lang.types import Fault, FiniteType, IntType
 
 M = TypeVar("M", bound=Model[Any])
@@ -103,6 +104,14 @@ def constants_in(
             value = freeze(kind, value)
             default = default if constant_fault(kind, default) else freeze(kind, default)
         constants.append(Constant(name, kind, value, default))
+    if constants and issubclass(cls, SystemCluster) and values["disk_losses"] > values["crashes"]:
+        raise CallError(
+            "constant/outside-type",
+            f"disk_losses = {values['disk_losses']} is more than crashes = {values['crashes']}",
+            why="A node loses its disk while it is down, so each loss needs a crash.",
+            instead=f"Set crashes to at least {values['disk_losses']}.",
+            at=source.at_field(cls, "disk_losses"),
+        )
     return tuple(constants)
 
 

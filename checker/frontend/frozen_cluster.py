@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Sequence
-from functools import cache, partial, wraps
+from functools import cache, lru_cache, partial, wraps
 from typing import Any, Never, cast
 
 from checker.frontend.adapter import HANDLERS, Adapter
@@ -21,12 +21,15 @@ from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.hints import type_arguments
 from checker.lang.plain import options_of
 from checker.lang.protocol import C, CancelTimer, Reply, Send, SetTimer
-from checker.lang.types import NOTHING, FiniteType, RecordType
+from checker.lang.system_cluster import list_environment_methods, list_own_classes
+from checker.lang.types import NOTHING, BoolType, FiniteType, RecordType
 from checker.lang.values import order
 from checker.lang.world import Asking
 from checker.lang.wrappers import as_written, mark_like, with_methods
 
 Function = Callable[..., Any]
+
+MAX_CACHED = 1 << 15
 
 _HOOKS = {*HANDLERS, "boot", "boots", "first_sends", "begin_history", "may_fire", "lanes", "lane_event"}
 """The methods of `Cluster` that are converted here, or that no action calls."""
@@ -36,11 +39,36 @@ def has_standard_environment(model: Any) -> bool:
     """True for a cluster that overrides no action of `Cluster`, nor a method that those use, apart from the hooks."""
     if not isinstance(model, Cluster) or isinstance(model, RecordingCluster):
         return False
-    own = {
-        name for name in (*vars(Cluster), "every") if callable(getattr(Cluster, name)) and name[:2] != "__"
+    own = {*list_environment_methods(type(model)), "every"} - _HOOKS
+    return all(own.isdisjoint(vars(owner)) for owner in list_own_classes(type(model)))
+
+
+def freeze_extensions(model: Any, state: RecordType, command: FiniteType) -> dict[str, Function]:
+    """Return the generated methods for disks, time and the record of requests, as functions of frozen values."""
+    fields = cast("dict[str, Any]", dict(state.fields))
+    me, node, operations = fields["nodes"].key, fields["nodes"].value, fields.get("operations", NOTHING)
+    signatures: dict[str, tuple[list[FiniteType], FiniteType]] = {
+        "_without_disk": ([node], node),
+        "_tick": ([node], node),
+        "_is_counting": ([node], BoolType()),
+        "_is_overdue": ([node], BoolType()),
+        "_is_due": ([node, fields["timers"].value.item], BoolType()),
+        "_is_new_request": ([operations, command], BoolType()),
+        "_record_request": ([operations, me, command], operations),
+        "_record_reply": ([operations, me, fields["replies"].item], operations),
     }
-    owners = type(model).__mro__[: type(model).__mro__.index(Cluster)]
-    return all((own - _HOOKS).isdisjoint(vars(owner)) for owner in owners)
+
+    def wrap(function: Function, kinds: Sequence[FiniteType], result: FiniteType) -> Function:
+        def run(*frozen: Any) -> Any:
+            return _freeze_exactly(result, function(*map(thaw, kinds, frozen)))
+
+        return lru_cache(MAX_CACHED)(run)
+
+    return {
+        name: wrap(getattr(model, name), *signature)
+        for name, signature in signatures.items()
+        if getattr(type(model), name, None) is not getattr(Cluster, name, None)
+    }
 
 
 class FrozenCluster:
@@ -92,7 +120,7 @@ class FrozenCluster:
             lambda: frozenset(_freeze_exactly(asked, thaw(command, c)) for c in command.members())
         )
         methods["every"] = lambda kind: every_command() if kind is C else model.every(kind)
-        self._frozen = with_methods(model, methods)
+        self._frozen = with_methods(model, methods | freeze_extensions(model, state, command))
 
     @staticmethod
     def applies_to(model: Any, commands: Sequence[Parameter]) -> bool:
@@ -104,10 +132,7 @@ class FrozenCluster:
     def speed_up(self, adapted: Function, *, is_domain: bool) -> Function:
         """Return an equivalent of the adapter's wrapper for an action, or for the domain of a parameter."""
         function = as_written(adapted)
-        if (
-            getattr(function, "__name__", "") not in vars(Cluster)
-            or vars(Cluster)[function.__name__] is not function
-        ):
+        if list_environment_methods(type(self._model)).get(getattr(function, "__name__", "")) is not function:
             return adapted
 
         @wraps(adapted)

@@ -30,9 +30,17 @@ class RelaxedConstant:
 
     def is_relaxed(self, value: Any) -> bool:
         """True if `value` drops the assumption: it is at least as permissive as the marker's value."""
+        if self.value is None:  # no limit
+            return value is None
         if isinstance(self.value, bool):
             return bool(value) == self.value
         return bool(value <= self.value) if self.falls else bool(value >= self.value)
+
+    def is_weaker(self, value: Any, other: Any) -> bool:
+        """True if `value` assumes less than a different value."""
+        if isinstance(self.value, bool) or None in (value, other):
+            return self.is_relaxed(value)
+        return bool(value < other) == self.falls
 
 
 def marks_of_constants(cls: type[Model[Any]], kind: type[M]) -> Iterator[tuple[type[Any], str, M]]:
@@ -55,7 +63,7 @@ def relaxed_constants(cls: type[Model[Any]]) -> dict[str, RelaxedConstant]:
     assumptions: dict[str, RelaxedConstant] = {}
     for owner, name, mark in marks_of_constants(cls, Relaxed):
         default = attrs.fields_dict(cast(Any, owner))[name].default
-        falls = isinstance(default, int) and default > mark.value
+        falls = isinstance(default, int) and mark.value is not None and default > mark.value
         assumptions[name] = RelaxedConstant(mark.value, mark.words, mark.along, falls)
     return assumptions
 

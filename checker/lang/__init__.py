@@ -30,6 +30,7 @@ from checker.lang.bounds import (
 from checker.lang.claims import tolerates
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.collections import majorities, maps, subsets
+from checker.lang.consistency import Causal, Linearizable, Sequential
 from checker.lang.goals import Goal
 from checker.lang.model import (
     LaneEvent,
@@ -110,6 +111,7 @@ __all__ = [
     "CancelTimer",
     "Cancellations",
     "Capacity",
+    "Causal",
     "Cluster",
     "Constant",
     "Crashes",
@@ -118,6 +120,7 @@ __all__ = [
     "Given",
     "Goal",
     "LaneEvent",
+    "Linearizable",
     "Map",
     "MaxCount",
     "MaxLen",
@@ -137,6 +140,7 @@ __all__ = [
     "Role",
     "SearchBound",
     "Send",
+    "Sequential",
     "Service",
     "SetTimer",
     "Shared",

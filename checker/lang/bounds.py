@@ -76,7 +76,7 @@ class Relaxed:
     for this one to matter: for example, whether nodes restart is irrelevant unless they crash.
     """
 
-    value: bool | int
+    value: bool | int | None
     words: str
     along: str = ""
 

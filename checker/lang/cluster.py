@@ -19,8 +19,8 @@ Modelling decisions:
 - The network holds the messages that were sent and not yet received, so a delay is just a late delivery. A
   lost message is dropped when it is sent: the receiver cannot tell this from a loss in transit, and the
   network holds fewer messages.
-- There is no clock. A timer that is set may fire early, late or never. To model timing assumptions, override
-  `may_fire`.
+- There is no clock. A timer that is set may fire early, late or never. To model timing assumptions, give the timers of
+  a node class durations (`checker.lang.system_cluster`), or override `may_fire`.
 - A node may crash in the middle of a step. If it crashes before writing its durable fields, the received
   message is consumed without effect. If it crashes afterwards, only some of its messages and replies are
   sent; on a FIFO link, those are a prefix. With a lossy network this is equivalent to losing the messages and
@@ -127,9 +127,9 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
             return frozenset()
         return frozenset(out for n in booted for out in self.outgoing(n, self.start(n, booted[n])))
 
-    def _start_all(self, booted: Map[N, S], lost: frozenset[Given[N]]) -> World[N, S, M, T, R, H]:
+    def _blank_world(self, booted: Map[N, S]) -> World[N, S, M, T, R, H]:
         nodes = self.every(N)  # type: ignore[misc]
-        world: World[N, S, M, T, R, H] = World(
+        return World(
             nodes=booted,
             in_flight=Bag(),
             links=Map({(a, b): () for a in nodes for b in nodes}),
@@ -140,6 +140,9 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
             replies=frozenset(),
             history=self.begin_history(),
         )
+
+    def _start_all(self, booted: Map[N, S], lost: frozenset[Given[N]]) -> World[N, S, M, T, R, H]:
+        world = self._blank_world(booted)
         for node in world.nodes:
             step = self.start(node, world.nodes[node])
             world = self.after(world, node, self.losing(node, step, lost))
@@ -180,6 +183,8 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         """A timer that is set fires."""
         if node in w.down or timer not in w.timers[node] or not self.may_fire(w, node, timer):
             return None
+        if not self._is_due(w.nodes[node], timer):
+            return None
         step = self.timeout(node, w.nodes[node], timer)
         return self.after(self.fired(w, node, timer), node, step)
 
@@ -193,7 +198,9 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         step = self.request(node, w.nodes[node], command)
         if step is None:
             return None
-        return self.after(evolve(w, requests=w.requests + 1), node, step)
+        if not self._has_new_id(w, command):
+            return None
+        return self.after(self._with_request(w, node, command), node, step)
 
     @action(when="crashes > 0", fault=True)
     def node_crashes(self, w: World[N, S, M, T, R, H], node: N) -> World[N, S, M, T, R, H] | None:
@@ -222,7 +229,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
                 for n in w.timers
                 if n not in w.down
                 for timer in w.timers[n]
-                if self.may_fire(w, n, timer)
+                if self.may_fire(w, n, timer) and self._is_due(w.nodes[n], timer)
             )
             | frozenset(Starting(n) for n in w.down if self.restarts)
             | frozenset(
@@ -230,7 +237,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
                 for n in w.nodes
                 if n not in w.down and w.requests < self.requests
                 for command in self.every(C)  # type: ignore[misc]  # C resolves to the command type
-                if self.request(n, w.nodes[n], command) is not None
+                if self.request(n, w.nodes[n], command) is not None and self._has_new_id(w, command)
             )
         )
 
@@ -324,7 +331,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
                 return self.fired(w, me, timer), me, self.timeout(me, w.nodes[me], timer)
             case Asking(me, command):
                 step = self.request(me, w.nodes[me], command)
-                return evolve(w, requests=w.requests + 1), me, step or (w.nodes[me], ())
+                return self._with_request(w, me, command), me, step or (w.nodes[me], ())
             case Starting(me):
                 return self.up(w, me), me, self.start(me, w.nodes[me])
 
@@ -344,6 +351,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
 
     def without(self, w: World[N, S, M, T, R, H], packet: Packet[N, M]) -> World[N, S, M, T, R, H]:
         """Return the world with a packet removed from the network."""
+        w = self._without_age(w, packet)
         if self.fifo:
             link = (packet.sender, packet.to)
             return evolve(w, links=w.links.set(link, w.links[link][1:]))
@@ -356,7 +364,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         if self.fifo:
             link = (packet.sender, packet.to)
             return evolve(w, links=w.links.set(link, (*w.links[link], packet.message)))
-        if self.duplicating and packet in w.in_flight:
+        if self._merges_copies() and packet in w.in_flight:
             return w  # the packet in flight can already be delivered any number of times
         return evolve(w, in_flight=w.in_flight.add(packet))
 
@@ -392,7 +400,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
                 case CancelTimer(timer):
                     timers = timers - {timer}
                 case Reply(value):
-                    replies = replies | {value}
+                    w, replies = self._with_reply(w, me, value), replies | {value}
                 case _:
                     assert_never(effect)
         return evolve(
@@ -402,6 +410,26 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
             replies=replies,
             history=history,
         )
+
+    # -- what `checker.lang.system_cluster` overrides --
+
+    def _is_due(self, node: S, timer: T) -> bool:
+        return True
+
+    def _merges_copies(self) -> bool:
+        return self.duplicating
+
+    def _without_age(self, w: World[N, S, M, T, R, H], packet: Packet[N, M]) -> World[N, S, M, T, R, H]:
+        return w
+
+    def _has_new_id(self, w: World[N, S, M, T, R, H], command: C) -> bool:
+        return True
+
+    def _with_request(self, w: World[N, S, M, T, R, H], node: N, command: C) -> World[N, S, M, T, R, H]:
+        return evolve(w, requests=w.requests + 1)
+
+    def _with_reply(self, w: World[N, S, M, T, R, H], node: N, value: R) -> World[N, S, M, T, R, H]:
+        return w
 
     # -- traces --
 
@@ -442,9 +470,25 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
                 return node, _event_label(Asking(node, command))
             case "node_crashes", {"node": node}:
                 return node, "crashes"
+            case "node_loses_disk", {"node": node}:
+                return node, "loses its disk"
             case "node_restarts", {"node": node}:
                 return node, _event_label(Starting(node))
         return super().lane_event(action, arguments, after)
+
+
+EXTENSION_POINTS = frozenset(
+    {
+        "_blank_world",
+        "_is_due",
+        "_merges_copies",
+        "_without_age",
+        "_has_new_id",
+        "_with_request",
+        "_with_reply",
+    }
+)
+"""The methods through which a model of node classes adds time and a record of requests. Every engine knows them."""
 
 
 @frozen(slots=False)

@@ -33,6 +33,7 @@ class Goal:
     requests: tuple[Any, ...] = ()
     everywhere: bool = False
     matching: str | None = None
+    all_accepted: bool = False
 
     @staticmethod
     def answers(
@@ -41,13 +42,23 @@ class Goal:
         everywhere: bool = False,
         connected: Connected = "majority",
         matching: str | None = None,
+        all_accepted: bool = False,
     ) -> Goal:
         """A new request of each type gets a reply that satisfies `where`: at some node, or else `everywhere`.
 
         The reply comes from the node that was asked. It has the request's `RequestId` or, if clients choose their own
-        ids, the same value in the field that `matching` names.
+        ids, the same value in the field that `matching` names. With `all_accepted`, the connected nodes must also answer
+        each earlier request that they have accepted since their last crash.
         """
-        return Goal("answers", where and _require(where, "reply"), connected, requests, everywhere, matching)
+        return Goal(
+            "answers",
+            where and _require(where, "reply"),
+            connected,
+            requests,
+            everywhere,
+            matching,
+            all_accepted,
+        )
 
     @staticmethod
     def grows(number: Callable[..., Any], *requests: type[Any], connected: Connected = "majority") -> Goal:
@@ -84,8 +95,9 @@ class Goal:
     @property
     def doc(self) -> str:
         """A description for reports."""
+        requests = "every accepted request, and a new one," if self.all_accepted else "a new request"
         subject = {
-            "answers": f"a new request is answered{' at each node' * self.everywhere}",
+            "answers": f"{requests} is answered{' at each node' * self.everywhere}",
             "grows": "the number grows",
             "converges": "the nodes converge",
             "reaches": "the condition becomes true",

@@ -15,12 +15,14 @@ pure handlers of a `NodeProtocol`.
 from __future__ import annotations
 
 import dataclasses
+import itertools
 from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from copy import deepcopy
 from functools import partial
 from inspect import Parameter, isfunction
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NoReturn, TypeVar, get_origin
+from math import inf
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NoReturn, TypeVar, get_origin, overload
 
 from attrs import frozen
 
@@ -30,7 +32,7 @@ from checker.lang.errors import Location, SpecError
 from checker.lang.hints import Place, evaluate_hint, members, memoize, module_names, readable_hints
 from checker.lang.introspection import is_record_class, own_annotations, set_annotations, signature
 from checker.lang.node_steps import copy_value
-from checker.lang.plain import is_mutable_record, is_mutable_value
+from checker.lang.plain import is_mutable_record, is_mutable_value, python_class
 from checker.lang.protocol import CancelTimer, Reply, Send, SetTimer
 from checker.lang.values import Map, Sort
 
@@ -42,6 +44,9 @@ EventKind = Literal["message", "request", "timer"]
 HANDLES = "__quorate_handles__"
 """The attribute in which a decorator records the kind of event that a method handles."""
 
+SECONDS = "__quorate_seconds__"
+"""The attribute in which `on_timer` records the range of a timer's real period."""
+
 STATE = "__quorate_state__"
 """The attribute of a running node's class that holds the class of its stored state."""
 
@@ -50,7 +55,8 @@ ROLES = "_roles"
 
 MAX_ROLES = 8
 
-_DECLARED = "__quorate_declared__"
+_DECLARED, _COUNTDOWNS = "__quorate_declared__", "__quorate_countdowns__"
+_serial = itertools.count(1)
 
 
 class NodeId(Sort, label="n"):
@@ -95,9 +101,27 @@ def on_request(method: F) -> F:
     return _handle("request", method)
 
 
-def on_timer(method: F) -> F:
-    """Mark `(self)` as the handler for the timer that has the method's name."""
-    return _handle("timer", method)
+@overload
+def on_timer(method: F) -> F: ...
+@overload
+def on_timer(*, seconds: float | tuple[float, float]) -> Callable[[F], F]: ...
+def on_timer(method: Any = None, *, seconds: Any = None) -> Any:
+    """Mark `(self)` as the handler for the timer that has the method's name.
+
+    `seconds` is how long a running node waits if the timer is set without a duration: a number, or a range to draw from.
+    """
+    if method is None and seconds is not None:
+        return partial(on_timer, seconds=seconds)
+    handler = _handle("timer", method)
+    if seconds is not None:
+        limits = seconds if isinstance(seconds, tuple) and len(seconds) == 2 else (seconds, seconds)
+        if not (all(type(each) in (int, float) for each in limits) and 0 < limits[0] <= limits[1] < inf):
+            what = f"the timer `{method.__name__}` has seconds={seconds!r}"
+            raise node_error(
+                what, "Write a positive number, or a range such as (0.5, 1.0).", source.at_function(method)
+            )
+        vars(handler)[SECONDS] = limits
+    return handler
 
 
 class _OnlyInHandlers:
@@ -129,11 +153,16 @@ class BaseNode:
         peers: frozenset[NodeId]
         """All other nodes."""
         _effects: list[Any]
+
+        def ticks_left(self, timer: str) -> int | None:
+            """For properties: the countdown of a timer, or None unless it is set with a duration. It ends at `-drift`."""
+
     else:
         me, nodes, peers, _effects = (_OnlyInHandlers() for _ in range(4))
 
     __quorate_replies__: ClassVar[Any] = None
     __quorate_constants__: ClassVar[dict[str, tuple[Any, Any]]] = {}
+    __quorate_countdowns__: ClassVar[dict[str, str]] = {}
 
     def __init_subclass__(cls, replies: Any = None, **options: Any) -> None:
         if options:
@@ -145,6 +174,7 @@ class BaseNode:
             place = Place(f"the replies of `{cls.__name__}`", partial(source.at_class, cls))
             cls.__quorate_replies__ = evaluate_hint(replies, place, module_names(cls))
         if STATE not in vars(cls):
+            _declare_countdowns(cls)
             _declare_fields(cls)
         dataclasses.dataclass(cls, kw_only=True)
 
@@ -173,14 +203,16 @@ class BaseNode:
         self._require_reply(value)
         self._effects.append(Reply(copy_value(value)))
 
-    def set_timer(self, name: str) -> None:
-        """Start or restart the timer whose handler has this name. It fires once."""
+    def set_timer(self, name: str, ticks: int | None = None) -> None:
+        """Start or restart the timer whose handler has this name. It fires once: after `ticks`, or else at any time."""
         self._require_timer(name)
+        self._set_countdown(name, ticks)
         self._effects.append(SetTimer(name))
 
     def cancel_timer(self, name: str) -> None:
         """Stop a timer, if it is set."""
         self._require_timer(name)
+        self._set_countdown(name, None)
         self._effects.append(CancelTimer(name))
 
     def is_majority(self, group: AbstractSet[NodeId]) -> bool:
@@ -195,10 +227,61 @@ class BaseNode:
 
     def _require_timer(self, name: str) -> None: ...
 
+    def _set_countdown(self, name: str, ticks: int | None) -> None:
+        if ticks is not None:
+            raise TypeError(
+                "a timer can get a duration only in a method of the node class, as self.set_timer(name, ticks)"
+            )
+
 
 def node_error(what: str, instead: str, at: Location | None, why: str = "") -> SpecError:
     """Return the error for a mistake in a node class."""
     return SpecError("protocol/node-class", what, why=why, instead=instead, at=at)
+
+
+def _declare_countdowns(cls: type[BaseNode]) -> None:
+    """Give a node class a field for each timer that its methods set with a duration, and `ticks_left` to read those."""
+    methods = [(name, x) for owner in cls.__mro__[:-2] for name, x in vars(owner).items() if isfunction(x)]
+    timers = [name for name, method in methods if "timer" in getattr(method, HANDLES, ())]
+    named = {name for _, method in methods for name in source.list_first_arguments(method, "set_timer", 2)}
+    inherited = {
+        name: field for base in cls.__mro__[1:] for name, field in vars(base).get(_COUNTDOWNS, {}).items()
+    }
+    new = {name: f"{name}_timer" for name in timers if {name, None} & named and name not in inherited}
+    if not new and len(cls.__bases__) == 1:
+        return
+    for name in new.values():
+        if hasattr(cls, name) or name in own_annotations(cls):
+            what = f"`{name}` is needed for the countdown of a timer"
+            raise node_error(what, "Rename it.", source.at_field(cls, name) or source.at_class(cls))
+        setattr(cls, name, None)
+    set_annotations(cls, own_annotations(cls) | dict.fromkeys(new.values(), int | None))
+    cls.__quorate_countdowns__ = countdowns = inherited | new
+    if countdowns and not any(name == "ticks_left" and not _is_generated(method) for name, method in methods):
+        lines = [
+            f"    if timer == {name!r}:\n        return self.{field}" for name, field in countdowns.items()
+        ]
+        text = "\n".join(
+            [
+                "def ticks_left(self, timer):",
+                *lines,
+                "    raise ValueError('that timer never has a duration')\n",
+            ]
+        )
+        file, scope = f"<nodes countdowns {next(_serial)}>", {"__name__": cls.__module__}
+        source.register_generated(file, text, [source.at_class(cls)] * text.count("\n"))
+        exec(compile(text, file, "exec", dont_inherit=True), scope)  # noqa: S102 - names of fields and timers
+        type.__setattr__(cls, "ticks_left", scope["ticks_left"])
+
+
+def _is_generated(method: Any) -> bool:
+    return source.is_generated(method.__code__.co_filename)
+
+
+def list_countdowns(node: Any) -> dict[str, int]:
+    """Return the ticks that are left of each timer that a node has set with a duration."""
+    fields = getattr(python_class(type(node)), _COUNTDOWNS, {}).items()
+    return {timer: ticks for timer, field in fields if (ticks := getattr(node, field)) is not None}
 
 
 def _declare_fields(cls: type[BaseNode]) -> None:
@@ -234,12 +317,13 @@ def _declare_fields(cls: type[BaseNode]) -> None:
         elif name in own or len(cls.__bases__) > 1:
             is_marked = any(isinstance(mark, Durability) for mark in marks)
             fields[name] = hint if is_marked else Annotated[hint, Durability(durable=False)]
-            setattr(cls, name, _as_default(value))
+            setattr(cls, name, as_default(value))
     cls.__quorate_constants__ = constants
     set_annotations(cls, fields)
 
 
-def _as_default(value: Any) -> Any:
+def as_default(value: Any) -> Any:
+    """Return the default of a dataclass field for a first value, which instances must not share."""
     if isinstance(value, dataclasses.Field):
         value = value.default if value.default_factory is dataclasses.MISSING else value.default_factory()
     if not is_mutable_value(value):
@@ -364,3 +448,13 @@ def _require_frozen(classes: tuple[Any, ...], node_class: type[BaseNode]) -> tup
 def timers_of(cls: type[BaseNode]) -> list[str]:
     """Return the names of a node class's timers."""
     return [handler.name for handler in handlers_of(cls) if handler.kind == "timer"]
+
+
+def list_periods(cls: type[BaseNode]) -> dict[str, tuple[float, float]]:
+    """Return the ranges in seconds that a node class declares for its timers. An override keeps that of its base."""
+    methods = (pair for owner in reversed(cls.__mro__) for pair in vars(owner).items())
+    return {
+        name: getattr(method, SECONDS)
+        for name, method in methods
+        if isfunction(method) and hasattr(method, SECONDS)
+    }

@@ -50,6 +50,7 @@ from checker.lang.node_steps import STEPS, copy_value
 from checker.lang.plain import is_mutable_hint, is_mutable_value, unbounded_fields
 from checker.lang.protocol import H
 from checker.lang.shared import NO_DEFAULT, Each, default_of
+from checker.lang.system_cluster import SystemCluster, TimedCluster
 from checker.lang.values import Map, order
 from checker.lang.world import Given, World
 
@@ -178,7 +179,8 @@ class _Generator:
         reply = _union(each for code in (*codes, *inherited) for each in replies_of(code))
         timers = tuple(dict.fromkeys(name for code in (*codes, *inherited) for name in timers_of(code)))
         timer = Literal[timers] if timers else None
-        cluster: Any = Cluster
+        is_timed = any(code.__quorate_countdowns__ for code in (*codes, *inherited))
+        cluster: Any = TimedCluster if is_timed else SystemCluster
         world: Any = World
         self._scope["bases"] = (
             *(self._bases or [_KeepsSize]),
@@ -192,6 +194,8 @@ class _Generator:
             *self._declare_constants(members(request) if request else ()),
             *self._boot(),
             *self._dispatch("def recover(self, me, node):", self._recover),
+            *self._dispatch("def _without_disk(self, node):", self._without_disk),
+            *(self._count_down() if is_timed else ()),
             *self._handler("start", "", None),
             *(self._handler("receive", ", sender, message", "message") if message else ()),
             *(self._handler("timeout", ", timer", "timer") if timer else ()),
@@ -251,6 +255,13 @@ class _Generator:
         text = f"`{code.__name__}` has no @on_timer method named {{name!r}}"
         body.append("def _require_timer(self, name):")
         body += _indented(_guarded(f"name not in {tuple(timers_of(code))}", [f"raise ValueError(f{text!r})"]))
+        if countdowns := code.__quorate_countdowns__:
+            text = "a timer lasts at least 1 tick, not {ticks}"
+            body.append("def _set_countdown(self, name, ticks):")
+            body += _indented(_guarded("ticks is not None and ticks < 1", [f"raise ValueError(f{text!r})"]))
+            for timer, name in countdowns.items():
+                body += _indented(_guarded(f"name == {timer!r}", [f"self.{name} = ticks", "return"]))
+            body.append("    super()._set_countdown(name, ticks)")
         if issubclass(code, Role):
             names = [tuple(base.__name__ for base in other.code.__mro__[:-3]) for other in self._parts]
             tests = (
@@ -282,6 +293,8 @@ class _Generator:
             if kind == "message":  # a sender checks that its own version has a handler
                 is_handled = self._is_instance("message", handled_types(part.code, "message"))
                 yield from _guarded(f"not {is_handled}", ["return None"]) if part.may_be_mixed else ()
+            if kind == "timer" and part.code.__quorate_countdowns__:
+                yield "running._set_countdown(timer, None)"
             yield from calls
             yield f"after = evolve(node, {_keywords(stored)})"
             if kind == "request":
@@ -305,6 +318,33 @@ class _Generator:
         for position, (test, calls) in enumerate(branches.items()):
             yield from (f"{'elif' if position else 'if'} {test}:", *_indented(calls))
 
+    # -- time --
+
+    def _count_down(self) -> Iterator[str]:
+        """Yield the methods of `TimedCluster` that read and change the countdowns of a node."""
+
+        def test(header: str, condition: str) -> Iterator[str]:
+            def body(_: int, part: Part) -> Iterator[str]:
+                countdowns = part.code.__quorate_countdowns__.items()
+                tests = (condition.format(timer=timer, ticks=f"node.{name}") for timer, name in countdowns)
+                yield f"return {' or '.join(f'({each})' for each in tests) or False}"
+
+            return self._dispatch(header, body)
+
+        def tick(_: int, part: Part) -> Iterator[str]:
+            names = part.code.__quorate_countdowns__.values()
+            values = {name: f"None if node.{name} is None else node.{name} - 1" for name in names}
+            yield f"return evolve(node, {_keywords(values)})" if values else "return node"
+
+        yield from test("def _is_counting(self, node):", "{ticks} is not None")
+        yield from test("def _is_overdue(self, node):", "{ticks} is not None and {ticks} <= -self.drift")
+        yield from test("def _is_too_late(self, node):", "{ticks} is not None and {ticks} < -self.drift")
+        yield from test(
+            "def _is_early(self, node, timer):", "timer == {timer!r} and {ticks} is not None and {ticks} > 0"
+        )
+        yield from self._dispatch("def _tick(self, node):", tick)
+        yield from _TIME.splitlines()
+
     # -- first states --
 
     def _first_state(self, index: int, part: Part, fixed: Mapping[str, str]) -> str:
@@ -327,6 +367,9 @@ class _Generator:
         values = {name: f"first.{name}" for name, is_kept in durability(part.code).items() if not is_kept}
         values |= {name: f"first.{name} if {test} else node.{name}" for name, test in part.lost.items()}
         yield f"return evolve(node, {_keywords(values)})"
+
+    def _without_disk(self, index: int, part: Part) -> Iterator[str]:
+        yield f"return {self._first_state(index, part, {name: f'node.{name}' for name in fixed_fields(part.state)})}"
 
     def _boot(self) -> Iterator[str]:
         """Yield `boot`. With roles or an ordering, only running nodes call it, and make the canonical choice."""
@@ -435,6 +478,15 @@ def _first_sends_given(self, {parameters}):
 def boots(self, {parameters}, lost: {lost} = subset_of(_first_sends_given)) -> Whole | None:
     """Every node boots and starts."""
     return self._start_all(self._boot_all({arguments}), lost) if self._is_choice({arguments}) else None
+'''
+
+_TIME = '''\
+def _is_due(self, node, timer):
+    return not self._is_early(node, timer)
+@lemma
+def timers_fire_in_time(self, w):
+    """No timer is later than `drift` allows."""
+    return not any(self._is_too_late(node) for node in w.nodes.values())
 '''
 
 _ROLES_LEMMA = f'''\

@@ -10,7 +10,7 @@ at a time, so entries are shared, the earlier state stays as it was, and no two 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import cache
+from functools import cache, partial
 from operator import methodcaller
 from typing import Any, get_args, get_origin
 
@@ -89,13 +89,19 @@ class Runner:
         self._receivers: dict[type[Any], Calls] = {}
         self._servers: dict[type[Any], Calls] = {}
         self._timers = {name: [(getattr(self._node, name), False)] for name in timers_of(part.code)}
+        for name in part.code.__quorate_countdowns__:
+            self._timers[name].insert(0, (partial(self._node._set_countdown, name, None), False))
 
     def _define_effects(self, model: Any, running: Any, converts: bool) -> dict[str, Any]:
         """Return methods that skip the checks and copies where those cannot matter, and else call the usual ones."""
         immutable, every = self._immutable, self._every
         sendable = immutable.intersection(*(handled_types(x.code, "message") for x in parts_of(type(model))))
         replies = immutable.intersection(replies_of(self._code))
-        setting = {name: SetTimer(name) for name in timers_of(self._code)}
+        setting = {
+            name: SetTimer(name)
+            for name in timers_of(self._code)
+            if name not in self._code.__quorate_countdowns__
+        }
         cancelling = {name: CancelTimer(name) for name in setting}
 
         def convert(value: Any) -> Any:
@@ -121,8 +127,11 @@ class Runner:
                 value = convert(copy_value(value))
             node._effects.append(Reply(value))
 
-        def set_timer(node: Any, name: str) -> None:
-            node._effects.append(setting[name]) if name in setting else running.set_timer(node, name)
+        def set_timer(node: Any, name: str, ticks: int | None = None) -> None:
+            if name in setting and ticks is None:
+                node._effects.append(setting[name])
+            else:
+                running.set_timer(node, name, ticks)
 
         def cancel_timer(node: Any, name: str) -> None:
             node._effects.append(cancelling[name]) if name in setting else running.cancel_timer(node, name)

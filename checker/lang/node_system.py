@@ -25,6 +25,9 @@ if TYPE_CHECKING:
         """What a type checker sees of the class below."""
 
         nodes: int = 3
+        disk_losses: int = 0
+        drift: int = 0
+        max_delay: int | None = None
 
 else:
 

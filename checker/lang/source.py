@@ -145,6 +145,25 @@ def code_node(code: CodeType) -> Definition | ast.Lambda | None:
     return nodes[0] if len(nodes) == 1 else None
 
 
+def list_first_arguments(function: FunctionType, method: str, count: int) -> list[Any]:
+    """Return the first argument of each call of a method that may have `count` arguments; None if it is no literal."""
+    is_named = any(method in code.co_names for code in _list_nested(function.__code__))
+    node = code_node(function.__code__) if is_named else None
+    return [
+        call.args[0].value if call.args and isinstance(call.args[0], ast.Constant) else None
+        for call in (nodes_in(node, ast.Call) if node else ())
+        if getattr(call.func, "attr", None) == method
+        if len(call.args) + len(call.keywords) >= count or any(isinstance(x, ast.Starred) for x in call.args)
+    ]
+
+
+def _list_nested(code: CodeType) -> list[CodeType]:
+    return [
+        code,
+        *(each for inner in code.co_consts if isinstance(inner, CodeType) for each in _list_nested(inner)),
+    ]
+
+
 @lru_cache(maxsize=4096)
 def returns_value(function: Callable[..., Any]) -> bool:
     """True unless every `return` of a function is bare or returns None. Without source, its annotation decides."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Generic
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Generic, TypeVar
 
 from checker.lang.bounds import Between, Capacity, MaxLen
 from checker.lang.guesses import ALIASES, ITEM, VALUE
@@ -107,7 +107,10 @@ class World(Generic[N, S, M, T, R, H]):
     """The state of a whole cluster: the nodes, the network, the timers and the replies to clients."""
 
     # Only verbose traces show these.
-    __quorate_bookkeeping__ = ("in_flight", "links", "timers", "down", "crashes", "requests", "history")
+    __quorate_bookkeeping__ = (
+        "in_flight", "links", "timers", "down", "crashes", "requests", "history",
+        "disk_losses", "waited", "operations",
+    )  # fmt: skip
 
     nodes: Map[N, S]
     in_flight: Annotated[Bag[Packet[N, M]], Capacity("0 if fifo else max_in_flight")]
@@ -139,5 +142,33 @@ class World(Generic[N, S, M, T, R, H]):
             return super().__class_getitem__(pad_type_arguments(given, cls.__parameters__))
 
 
+@frozen
+class Operation(Generic[N, C, R]):
+    """A request that a node has accepted, and its replies so far."""
+
+    node: N
+    request: C
+    after: frozenset[
+        Annotated[int, Between(0, "requests")]
+    ]  # the positions of those that had a reply when it began
+    replies: frozenset[R]
+
+
+Waited = TypeVar("Waited")
+Operations = TypeVar("Operations")
+
+
+@frozen
+class SystemWorld(World[N, S, M, T, R, H], Generic[N, S, M, T, R, H, Waited, Operations]):
+    """The state of a model of node classes. The last two fields are empty tuples unless it needs them."""
+
+    disk_losses: Annotated[int, Between(0, "disk_losses")]
+    waited: (
+        Waited  # with a `max_delay`: item i has the packets that have been in flight for more than i ticks
+    )
+    operations: Operations  # with a consistency model: the accepted requests, in order
+
+
 # A cluster has one type of message, although only one of `in_flight` and `links` ever holds any.
 ALIASES[Packet, "message"] = lambda guesses: guesses.at(World, "links").part(VALUE).part(ITEM)
+ALIASES[SystemWorld, "links"] = lambda guesses: guesses.at(World, "links")

@@ -18,6 +18,7 @@ from checker.lang.hints import field_hints, type_arguments
 from checker.lang.node_handlers import parts_of
 from checker.lang.node_steps import with_copied_states as with_copied_states
 from checker.lang.protocol import N
+from checker.lang.system_cluster import TimedCluster
 from checker.library.constants import instantiate, name_in
 from checker.library.discovery import (
     concrete_models,
@@ -131,11 +132,14 @@ def list_assumptions(protocol: Any) -> list[str]:
         "with_message",
         "after",
     )
+    delay = protocol.max_delay if isinstance(protocol, TimedCluster) else None
     assumptions = {
         "no message is lost (check it with -c lossy=True)": not protocol.lossy,
         "no node crashes (check it with -c crashes=1)": not protocol.crashes,
         "a crashed node stays down (check it with -c restarts=True)": not protocol.restarts,
         "timers fire only when `may_fire` allows it": _overrides(protocol, "may_fire"),
+        f"a message arrives within {delay} ticks or never (check it with -c max_delay=None)": delay
+        is not None,
         **{f"the environment follows its own `{hook}`": _overrides(protocol, hook) for hook in hooks},
     }
     return [text for text, is_assumed in assumptions.items() if is_assumed]

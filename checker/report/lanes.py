@@ -19,6 +19,8 @@ from attrs import evolve, frozen
 
 from checker.frontend.display.changes import changes
 from checker.frontend.display.show import show
+from checker.lang.node_class import list_countdowns
+from checker.lang.system_cluster import TICK
 from checker.lang.world import World
 from checker.report.lane_states import format_state, tabulate_states
 from checker.report.story import draw_stories
@@ -79,6 +81,7 @@ def draw(
     if not verbose and trace.beside is None:
         marked = {trace.loop, trace.decisive.step if trace.decisive else None, mark and mark[0], len(rows)}
         rows = _fold(rows, marked | {number for number, step in enumerate(trace.steps) if step.story})
+        rows = _fold_ticks(trace, rows, marked)
     table = _lay_out(trace, rows, width, title) if rows else {}
     lines, indent = table.pop(-1, []), max((len(row.numbers) for row in rows), default=1) + GAP
     stories = draw_stories(trace, width, indent + GAP, verbose=verbose)
@@ -169,6 +172,26 @@ def _fold(rows: Sequence[_Row], marked: Container[int | None]) -> list[_Row]:
             folded[-1] = evolve(row if last.is_silent else last, numbers=numbers)
         else:
             folded.append(row)
+    return folded
+
+
+def _fold_ticks(trace: Trace, rows: Sequence[_Row], marked: Container[int | None]) -> list[_Row]:
+    """Show a run of ticks as one row, with what is then left of each countdown."""
+    folded, ticks = list[_Row](), 0
+    for row in rows:
+        step = trace.steps[row.number]
+        is_tick = step.action == TICK and hasattr(step.state, "waited")
+        ticks = (1 if row.number - 1 in marked else ticks + 1) if is_tick else 0
+        if ticks:
+            left = [
+                (f"{show(me)} {timer} {count}", "")
+                for me, node in step.state.nodes.pairs()
+                for timer, count in list_countdowns(node).items()
+            ]
+            label = f"{ticks} ticks pass" if ticks > 1 else "1 tick passes"
+            numbers = f"{row.number - ticks + 1}-{row.number}" if ticks > 1 else row.numbers
+            row = evolve(row, label=label, changes=tuple(left), place="", numbers=numbers)
+        folded[len(folded) - (ticks > 1) :] = [row]
     return folded
 
 

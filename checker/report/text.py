@@ -120,6 +120,9 @@ def verdict_style(result: PropertyResult | Result) -> str:
 
 # -- parts of the report --
 
+UNUSED = (("disk_losses", 0), ("max_delay", None))
+"""The constants that a heading leaves out, since most models of node classes never set them."""
+
 
 def _format_heading(result: Result, width: int, omitted: Collection[str] = ()) -> list[Line]:
     """Return the spec with its constants, except the `omitted`. Those that a proof leaves free come first."""
@@ -128,7 +131,12 @@ def _format_heading(result: Result, width: int, omitted: Collection[str] = ()) -
     free = [f"any number of {join_names(sizes)}"] if sizes else []
     free += [f"any {name}" for name in bounds]
     free += [] if proof is None or not free else [f"provided {condition}" for condition in proof.provided]
-    hidden = (*sizes, *bounds, *omitted)
+    hidden = (
+        *sizes,
+        *bounds,
+        *omitted,
+        *(name for name, value in result.constants if (name, value) in UNUSED),
+    )
     fixed = [f"{name}={show(value)}" for name, value in result.constants if name not in hidden]
     text = "  ".join(filter(None, [result.spec, ", ".join(free), *fixed]))
     first, *rest = wrapped(text, width, 0, hang=len(result.spec) + 2)

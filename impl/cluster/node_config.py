@@ -23,6 +23,7 @@ def build_node_config(folder: Path, cluster: Settings, label: str) -> NodeConfig
         folder=folder,
         spec=cluster.spec,
         timers=cluster.timers,
+        tick=cluster.tick,
     )
 
 

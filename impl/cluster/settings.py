@@ -80,6 +80,7 @@ class Settings:
     began_with: list[str] = Factory(list)  # the initial nodes, if the membership has changed
     spec: SpecSettings = Factory(SpecSettings)
     timers: dict[str, tuple[float, float]] = Factory(dict)  # timeout ranges in seconds, by timer name
+    tick: float | None = None  # in seconds, if some timers have durations
 
 
 def read(folder: Path) -> Settings:
@@ -104,6 +105,8 @@ def read(folder: Path) -> Settings:
         check_nodes(cluster.nodes)
         for low, high in cluster.timers.values():
             _check_range(low, high)
+        if cluster.tick is not None and not 0.001 <= cluster.tick <= 86_400:
+            raise ValueError(f"`tick` is {cluster.tick}, but must be between 0.001 and 86400 seconds")
         return cluster
     except (ValueError, RecursionError, cattrs.BaseValidationError) as error:
         reasons = _format_errors(error)

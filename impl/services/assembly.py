@@ -43,6 +43,7 @@ class NodeConfig:
     folder: Path = Path()  # of the cluster
     spec: SpecSettings = Factory(SpecSettings)
     timers: Mapping[str, tuple[float, float]] = Factory(dict)
+    tick: float | None = None  # in seconds
 
     def members(self, sort: type[Sort]) -> dict[Sort, str]:
         """Map the members of a sort to the names of the initial nodes that they represent."""

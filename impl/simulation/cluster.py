@@ -171,8 +171,15 @@ class Host:
         self.up = True
         self._inbox: list[Input] = []
         self._early = []
+        if countdowns := self.parts.node.countdowns:
+            countdowns.clock = self.clock
         self._timers = Timers(
-            self.cluster.delays, self.cluster.rng, self.clock, self._call_later, self.enqueue
+            self.cluster.delays,
+            self.cluster.rng,
+            self.clock,
+            self._call_later,
+            self.enqueue,
+            countdowns=countdowns,
         )
         self._idle = False
         self._coroutine = run(self.parts.node, self.parts.service, dict(self.records), self)

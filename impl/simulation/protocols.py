@@ -18,6 +18,7 @@ from checker.lang import Between, NodeProtocol, Request
 from checker.lang.hints import all_type_arguments, field_hints
 from checker.lang.protocol import C, N, T
 from checker.lang.values import order
+from impl.countdowns import Countdowns
 from impl.node import Input, Node, Service
 from impl.services.generic.types import Types
 from impl.simulation.cluster import Cluster, Parts
@@ -28,6 +29,8 @@ TIMEOUT_RANGE = (0.02, 0.2)
 """Range of timeouts in seconds. It is short enough that a timer often beats the message it waits for."""
 TIMEOUT_SCALES = (0.2, 1, 1, 5)
 """Scale factors for the timeouts. Each run draws one per timer."""
+TICK_S = 0.05
+"""The length of a tick, for timers with a duration."""
 REQUESTS = (4, 20, 60)
 """The possible numbers of requests in a run."""
 
@@ -104,6 +107,8 @@ class ProtocolSubject:
         """Build a node without a service."""
         archive = Archive(self.protocol, me, self._codec, whole=True)
         node = Node(self.protocol, me)
+        if node.countdowns:
+            node.countdowns = Countdowns(TICK_S)
         if me in self._seeds:
             node.states[""] = self._seeds[me]  # until the disk has a later state
         return Parts(node, Service(), archive)

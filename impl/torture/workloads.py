@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from abc import ABC, abstractmethod
 from collections import defaultdict
@@ -9,18 +10,20 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from random import Random
-from typing import Never
+from typing import Any, Never
 
 import httpx
 
 from checker.lang.errors import CallError
 from impl.cluster import settings
 from impl.cluster.node_config import build_node_config
-from impl.services.generic.notation import format_value
+from impl.services.generic.notation import format_value, parse_value
+from impl.services.generic.request_ids import RequestIds
 from impl.services.generic.service import ProtocolService
 from impl.services.registry import assemble
 from impl.services.store.client import StoreClient
 from impl.services.store.histories import Event, completion_event, invocation_event
+from impl.storage.journal import decode_bytes
 from impl.torture.recovery import RECOVERS_S
 from specs.store import operations as op
 
@@ -120,6 +123,15 @@ class ProtocolWorkload(Workload):
 
         request = {"f": "request" if text else "state", "value": text}
         return request, send
+
+    def decode(self, event: Event) -> tuple[Any, Any]:
+        """Return the request of an event, and its reply or else None. Both get the id 0, since the node chose its own."""
+        types, ids = self._types, RequestIds(self._types)
+        request = parse_value(types, event["value"], types.command)
+        if "reply" not in event.get("response", ()):
+            return ids.with_id(request, 0), None
+        data = json.loads(json.dumps(event["response"]["reply"]), object_hook=decode_bytes)
+        return ids.with_id(request, 0), ids.with_id(types.codec.value(data, types.reply), 0)
 
 
 # -- registers and counters --

@@ -222,9 +222,7 @@ def covers(model: Model[Any], wide: Claim, narrow: Claim) -> bool:
     def is_wider(name: str) -> bool:
         if name not in marks:
             return name in own and bool(bounds_among(model, [name])) and more[name] > less[name]
-        if isinstance(marks[name].value, bool):
-            return marks[name].is_relaxed(more[name])
-        return bool(more[name] < less[name]) == marks[name].falls
+        return marks[name].is_weaker(more[name], less[name])
 
     return all(more.get(name) == less[name] or is_wider(name) for name in less)
 

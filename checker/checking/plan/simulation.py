@@ -41,6 +41,7 @@ from checker.frontend.declared import Property
 from checker.frontend.reader import declare_written, has_processes
 from checker.lang.bounds import SAMPLE_CONSTANTS
 from checker.lang.cluster import Cluster
+from checker.lang.consistency import list_consistency_models
 from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.goals import Goal
 from checker.lang.guesses import guesses_for
@@ -261,7 +262,10 @@ class Simulation:
         """Return runs with the first of the limits that the model accepts, and the limits from there on."""
         base: Any = raise_bounds(self._model, (*setting.constants, *setting.numbers))
         for index, (state, requests) in enumerate(() if base is None else limits):
-            constants, model = lift(base, self._bounds.uses, state, requests), base
+            most = min(
+                [requests, *(each.max_simulated for each in list_consistency_models(type(base)).values())]
+            )
+            constants, model = lift(base, self._bounds.uses, state, most), base
             if base.crashes and base.restarts and self._has_any_crashes:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):

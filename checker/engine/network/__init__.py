@@ -20,6 +20,7 @@ A spec must meet these conditions, or it keeps the ordinary search:
 
 - The network is not `fifo`, and there are at most 9 nodes and 10,000 commands. FIFO links grow slowly, so raise their
   bound. Checked: from the constants.
+- Messages have no `max_delay`, and no property reads the countdown of a timer. Checked: from the constant, and on each read.
 - There is no `@boundary`, and no action besides those of `Cluster`. Bound the types instead. Checked: from the class.
 - Apart from `boots`, `begin_history`, `remember`, `may_fire` and `taken_off`, an override of `Cluster` only restricts
   it: `with_message` returns `w`, an action returns None, or either returns its `super()` call. The search ignores the

@@ -29,6 +29,13 @@ from checker.lang import source
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.plain import options_of, python_class
 from checker.lang.protocol import HANDLERS
+from checker.lang.system_cluster import (
+    LOSE_DISK,
+    TICK,
+    TimedCluster,
+    list_environment_methods,
+    list_own_classes,
+)
 from checker.lang.type_parts import all_parts
 from checker.lang.types import BoolType, EnumType, NoneType, RecordType, SortType
 from checker.lang.wrappers import as_written
@@ -36,18 +43,12 @@ from checker.lang.wrappers import as_written
 _HOOKS = {"begin_history", "remember", "boots", "first_sends", "may_fire", "lanes", "lane_event"}
 """The methods of `Cluster` that a spec may override freely."""
 
-_ENVIRONMENT = [
-    name
-    for name, value in vars(Cluster).items()
-    if isinstance(value, FunctionType) and not name.startswith("__") and name not in _HOOKS
-]
-
 _ACTIONS: dict[str, tuple[str, ...]] = {
     "network_delivers": ("deliverable",),
     "network_delivers_a_copy": ("deliverable",),
     "network_loses": ("possible", "would_send"),
     "node_crashes_while_sending": ("interruptible", "would_send"),
-    **dict.fromkeys(("timer_fires", "client_requests", "node_crashes", "node_restarts"), ()),
+    **dict.fromkeys(("timer_fires", "client_requests", "node_crashes", "node_restarts", LOSE_DISK, TICK), ()),
 }
 """The domains of each action's parameters. The other parameters range over their types, which a domain can only restrict."""
 
@@ -67,6 +68,8 @@ def require_conditions(declaration: Declaration) -> None:
         raise Unsupported("it is not a `Cluster`")
     if model.fifo:
         raise Unsupported("its links are FIFO")
+    if isinstance(model, TimedCluster) and model.max_delay is not None:
+        raise Unsupported("its messages have a `max_delay`")
     for prop in declaration.boundary:
         raise Unsupported(f"the boundary `{prop.name}` constrains the whole state (bound the types instead)")
     require_standard_environment(declaration)
@@ -92,16 +95,15 @@ class _BoundFinder(Walker):
 def require_standard_environment(declaration: Declaration) -> None:
     """Raise Unsupported unless a cluster has the steps of `Cluster`, or a subset of them."""
     model = declaration.model
+    environment = [name for name in list_environment_methods(type(model)) if name not in _HOOKS]
     for action in declaration.actions:
-        if action.name not in _ACTIONS:
+        if action.name not in _ACTIONS or action.name not in environment:
             raise Unsupported(f"`{action.name}` is an action of its own, which may read any node")
         for index, parameter in enumerate(action.parameters):
             if not _has_standard_domain(action.name, parameter, index, type(model)):
                 raise Unsupported(f"`{action.name}` has its own domain for `{parameter.name}`")
-    for owner in type(model).__mro__:
-        if owner is Cluster:
-            break
-        for name in _ENVIRONMENT if owner is not RecordingCluster else ():
+    for owner in list_own_classes(type(model)):
+        for name in environment if owner is not RecordingCluster else ():
             if name in vars(owner) and not _only_restricts(vars(owner)[name], name, declaration.plain):
                 raise Unsupported(f"`{owner.__name__}.{name}` changes the environment")
 
@@ -117,7 +119,11 @@ def _has_standard_domain(action: str, parameter: Parameter, index: int, cls: typ
 def _only_restricts(method: Any, name: str, is_plain: bool) -> bool:
     """True if each path through an override does nothing, or passes its arguments on to the base class."""
     node = parse_exactly(method)
-    if node is None or name not in {*_ACTIONS, "with_message", "taken_off"} or len(node.args.args) < 2:
+    if (
+        node is None
+        or name not in {*_ACTIONS, "with_message", "taken_off"} - {TICK}
+        or len(node.args.args) < 2
+    ):
         return False
     parameters = [argument.arg for argument in node.args.args]
     nothing = {"with_message": parameters[1], "taken_off": "frozenset()"}.get(name, "None")

@@ -9,6 +9,7 @@ from typing import Any, cast
 from checker.engine.network.conditions import Unsupported
 from checker.engine.network.direct_calls import DirectCalls
 from checker.frontend.declared import Declaration
+from checker.frontend.frozen_cluster import freeze_extensions
 from checker.lang.freezing import freeze
 from checker.lang.node_steps import STEPS
 from checker.lang.plain import is_guessed
@@ -41,6 +42,7 @@ class Handlers:
         self.timeout = self._wrap("timeout", [me, node, self.timer_type], step)
         self.request = self._wrap("request", [me, node, self.command_type], step)
         self.recover = self._wrap("recover", [me, node], partial(freeze, node))
+        self.extensions = freeze_extensions(declaration.model, declaration.state, self.command_type)
         history = self.history_type
         self.remember = self._wrap("remember", [history, me, node, node], partial(freeze, history))
 

@@ -12,6 +12,7 @@ from attrs import evolve
 from checker.engine.network.traces import ScheduleStep
 from checker.engine.network.transitions import Cause, ClusterTransitions, Event
 from checker.engine.reference.system import ReferenceSystem
+from checker.lang.system_cluster import LOSE_DISK, TICK
 from checker.lang.values import Bag
 from checker.lang.world import Asking, Copy, Firing, Packet, Starting
 from checker.result.exploration import Move
@@ -30,12 +31,16 @@ def replay(tables: ClusterTransitions, schedule: Sequence[ScheduleStep]) -> Iter
             pending[step.delivered] -= 1
         needed = Bag(_packet_of(tables.describe_event(copy.message)) for copy in +pending)
         paths: list[tuple[Move, ...]]
+        target = tables.split(tables.join(step.state))  # without the barrier of a tick
         if world is None:
             paths = [(Move(first),) for first in tables.worlds]
+        elif tables.find_cause(step.event) is Cause.TICK and tables.split(world) == target:
+            yield ()
+            continue
         else:
             paths = [*_list_paths(tables, world, step)]
         networks = [
-            (path, path[-1].state.in_flight) for path in paths if tables.split(path[-1].state) == step.state
+            (path, path[-1].state.in_flight) for path in paths if tables.split(path[-1].state) == target
         ]
         if not networks:
             return
@@ -96,6 +101,10 @@ def _list_calls(event: Event) -> list[tuple[str, tuple[Any, ...]]]:
             calls, occurrences = [("client_requests", (node, content))], [Asking(node, content)]
         case Cause.RESTART:
             calls, occurrences = [("node_restarts", (node,))], [Starting(node)]
+        case Cause.DISK_LOSS:
+            calls, occurrences = [(LOSE_DISK, (node,))], []
+        case Cause.TICK:
+            calls, occurrences = [(TICK, ())], []
         case _:
             calls, occurrences = [("node_crashes", (node,))], []
     faults = ("network_loses", "node_crashes_while_sending")

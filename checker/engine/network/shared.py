@@ -1,7 +1,12 @@
 """The state of a cluster outside its nodes and its network, and what a step does to it.
 
-Its fields are the two counters, the replies, and the fields of the history. An atom is a field with its value, or
+Its fields are the counters, the replies, the recorded operations, the barrier of a tick, and the fields of the history.
+An atom is a field with its value, or
 with one member if the field is a set.
+
+A tick changes all nodes at once, but a step of the tables changes only one. So each node first joins a barrier, where it
+takes no other step, and once all have joined, each leaves it with its countdowns lowered. That is the same as one tick at
+the moment when the last has joined. The field `BARRIER` counts these 2n steps.
 """
 
 from __future__ import annotations
@@ -20,16 +25,17 @@ from checker.engine.tables.system import Place, Shared
 from checker.frontend.declared import Declaration
 from checker.frontend.touched_fields import find_touched_fields
 from checker.lang.cluster import Cluster, RecordingCluster
+from checker.lang.consistency import list_consistency_models
 from checker.lang.freezing import Misfit, freeze, thaw
 from checker.lang.node_handlers import parts_of
 from checker.lang.plain import build, options_of, python_class
 from checker.lang.records import evolve
 from checker.lang.shared import default_of
-from checker.lang.types import Fault, FiniteType, Guess, RecordType, SetType
+from checker.lang.types import Fault, FiniteType, Guess, IntType, NoneType, RecordType, SetType
 from checker.lang.values import order
 from checker.result.exploration import BoundReached
 
-CRASHES, REQUESTS, REPLIES, HISTORY = range(4)
+CRASHES, REQUESTS, REPLIES, DISK_LOSSES, OPERATIONS, BARRIER, HISTORY = range(7)
 """The indices of the fields. Those of the history start at `HISTORY`."""
 
 Atoms = frozenset[int]
@@ -48,6 +54,9 @@ class Effect(NamedTuple):
     fails: bool = False
     loses_output: bool = False  # unlike other steps, it is not tried once the requests or crashes are used up
     is_probe: bool = False  # no step: it tests that the rest of the effect changes nothing
+    loses_disk: bool = False
+    joins: bool | None = None  # True if the node joins the barrier, and False if it leaves
+    answers: tuple[Any, frozenset[Any]] | None = None  # the node and its replies, if operations are recorded
 
 
 class HistoryCountsIdleSteps(BaseException):
@@ -96,11 +105,15 @@ class SharedStates:
         self._call = declaration.guard.call
         self._world, self._handlers, self._group, self._nodes = declaration.state, handlers, group, nodes
         self.any_crashes = any_crashes
-        self.records_requests = isinstance(self._model, RecordingCluster)
+        self.records_operations = bool(list_consistency_models(type(self._model)))
+        self.records_requests = self.records_operations or isinstance(self._model, RecordingCluster)
         self.bounds: dict[BoundReached, None] = {}
         kinds, history = dict(declaration.state.fields), handlers.history_type
         self.history_record = history if isinstance(history, RecordType) else None
         fields = {name: kinds[name] for name in ("crashes", "requests", "replies")}
+        self._size = handlers.identity_type.count()
+        fields |= {name: kinds.get(name, NoneType()) for name in ("disk_losses", "operations")}
+        fields["barrier"] = IntType(0, 2 * self._size - 1)
         if self.history_record:
             fields |= {f"history.{name}": kind for name, kind in self.history_record.fields}
         else:
@@ -119,6 +132,7 @@ class SharedStates:
         self._excesses: dict[int, BoundReached] = {}
         self._permute_identity = group.make_permuter(handlers.identity_type)
         self._permute_command = group.make_permuter(handlers.command_type)
+        self._permute_reply = group.make_permuter(handlers.reply_type)
         remember = cast("Any", type(self._model)).remember
         self.has_history = remember is not Cluster.remember
         # A plain history may be changed in place, so it is opaque only as a whole.
@@ -166,7 +180,14 @@ class SharedStates:
     def encode_world(self, world: Any) -> Shared:
         """Return the shared state of a frozen world."""
         crashes = 0 if self.any_crashes else world.crashes
-        return self._encode([crashes, world.requests, world.replies, *self._split_history(world.history)])
+        extras = (getattr(world, name, None) for name in ("disk_losses", "operations"))
+        return self._encode(
+            [crashes, world.requests, world.replies, *extras, 0, *self._split_history(world.history)]
+        )
+
+    def is_leaving(self, shared: Shared) -> bool:
+        """True if all nodes have joined the barrier, so that the tick has happened."""
+        return bool(self.decode(shared)[BARRIER] >= self._size)
 
     def _decode(self, shared: Shared) -> Sequence[Any]:
         groups: list[list[Any]] = [[] for _ in self.kinds]
@@ -260,6 +281,19 @@ class SharedStates:
 
     def _update(self, shared: Shared, effect: Effect) -> Shared | None:
         added, removed = effect.added, effect.removed
+        if effect.joins is not None:
+            if effect.joins == self.is_leaving(shared):
+                return None
+            return self._replace(shared, BARRIER, (self.decode(shared)[BARRIER] + 1) % (2 * self._size))
+        if effect.loses_disk:
+            losses = self.decode(shared)[DISK_LOSSES]
+            return (
+                self._replace(shared, DISK_LOSSES, losses + 1) if losses < self._model.disk_losses else None
+            )
+        if self.records_operations and (effect.call or effect.answers):
+            if (operations := self._record_operations(self.decode(shared), effect)) is None:
+                return None
+            shared, effect = self._replace(shared, OPERATIONS, operations), effect._replace(call=None)
         for field in (CRASHES,) * effect.crashes + (REQUESTS,) * effect.requests:
             (old,) = self.select_field(shared, field)
             new = self.number_atom(field, self.atoms.values[old][1] + 1)
@@ -278,6 +312,25 @@ class SharedStates:
                 return None
             shared = computed
         return tuple(sorted(added.union(shared) - removed))
+
+    def _replace(self, shared: Shared, field: int, value: Any) -> Shared:
+        return tuple(
+            sorted({*shared} - {*self.select_field(shared, field)} | {self.number_atom(field, value)})
+        )
+
+    def _record_operations(self, values: Sequence[Any], effect: Effect) -> Any:
+        """This code is Quorate's, and only compares nodes for equality, so it needs no audit."""
+        methods, operations = self._handlers.extensions, values[OPERATIONS]
+        if effect.call:
+            if not methods["_is_new_request"](operations, effect.call[1]):
+                return None
+            if values[REQUESTS] >= self._model.requests:
+                return operations
+            operations = methods["_record_request"](operations, *effect.call)
+        if effect.answers:
+            for reply in sorted(effect.answers[1], key=order):
+                operations = methods["_record_reply"](operations, effect.answers[0], reply)
+        return operations
 
     def _compute_and_watch(self, shared: Shared, effect: Effect) -> tuple[Shared | None, bool]:
         """Also return whether the code may have told identities apart."""
@@ -333,12 +386,17 @@ class SharedStates:
 
     def permute_effect(self, effect: Effect, p: int) -> Effect:
         """Return the image of an effect."""
-        edge, call, images = effect.edge, effect.call, self._nodes.list_images
+        edge, call, answers, images = effect.edge, effect.call, effect.answers, self._nodes.list_images
         return effect._replace(
             added=frozenset(self.permute(effect.added, p)),
             removed=frozenset(self.permute(effect.removed, p)),
             edge=edge and (images(edge[0])[p], images(edge[1])[p]),
             call=call and (self._permute_identity(call[0], p), self._permute_command(call[1], p)),
+            answers=answers
+            and (
+                self._permute_identity(answers[0], p),
+                frozenset(self._permute_reply(x, p) for x in answers[1]),
+            ),
         )
 
     @property

@@ -17,14 +17,22 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import is_dataclass
 from functools import cache, partial
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple, NoReturn, cast
 
 import attrs
 
 from checker.engine.network.conditions import Unsupported, introspects
 from checker.engine.network.handlers import Handlers
 from checker.engine.network.history import Opaque
-from checker.engine.network.shared import CRASHES, HISTORY, REPLIES, REQUESTS, SharedStates
+from checker.engine.network.shared import (
+    CRASHES,
+    DISK_LOSSES,
+    HISTORY,
+    OPERATIONS,
+    REPLIES,
+    REQUESTS,
+    SharedStates,
+)
 from checker.engine.tables.system import Numbering, Shared, State, encode_read
 from checker.frontend.declared import Declaration
 from checker.lang.freezing import thaw
@@ -39,15 +47,22 @@ _FETCH, _SLOT = "__quorate_fetch__", "__quorate_slot__"
 _WHOLE, _CLASS, _TIMERS, _DOWN = range(4)
 """The first fields of a local state. Those of the node's record follow."""
 
-_SHARED_FIELDS = {"crashes": CRASHES, "requests": REQUESTS, "replies": REPLIES}
+_SHARED_FIELDS = {
+    "crashes": CRASHES,
+    "requests": REQUESTS,
+    "replies": REPLIES,
+    "disk_losses": DISK_LOSSES,
+    "operations": OPERATIONS,
+}
 
 
 class Local(NamedTuple):
-    """A local state. `node` is the number of a pair of an identity and its state."""
+    """A local state. `node` is the number of a pair of an identity and its state. It may wait at the barrier of a tick."""
 
     node: int
     timers: frozenset[Any]
     is_down: bool
+    is_waiting: bool = False
 
 
 class _LazyField:
@@ -136,7 +151,7 @@ class Tracker:
 
     def read_local(self, local: int, field: int) -> int:
         """See `Properties`."""
-        number, timers, is_down = self._locals[local]
+        number, timers, is_down, _ = self._locals[local]
         node, name = self._nodes[number][1], self._names.values[field]
         value = getattr(node, name) if isinstance(name, str) else (number, type(node), timers, is_down)[field]
         return self._values.number(value)
@@ -159,7 +174,7 @@ class Tracker:
         fetch = partial(self._fetch, state, side, reads, is_lazy)
         if is_lazy:
             return self._build_proxy(self._world, fetch)
-        hidden = ("in_flight", "links", *["crashes"] * self._shared.any_crashes)
+        hidden = ("in_flight", "links", "waited", *["crashes"] * self._shared.any_crashes)
         return self._world(
             *(
                 Opaque(partial(fetch, name)) if name in hidden else fetch(name)
@@ -205,11 +220,22 @@ class Tracker:
         node = self._thaw_node(local)
         if not self._has_one_class:
             reads.append(encode_read(slot, side, _CLASS))
+        countdowns = getattr(node, "__quorate_countdowns__", {}).values()
+
+        def refuse() -> NoReturn:
+            """At the barrier of a tick, only some countdowns have been lowered."""
+            reads.append(FORBIDDEN)
+            raise Unsupported("it reads the countdown of a timer")
+
         if not is_lazy or type(node) not in self._proxy_classes:
+            if countdowns:
+                refuse()
             reads.append(encode_read(slot, side, _WHOLE))
             return node
 
         def fetch(name: str) -> Any:
+            if name in countdowns:
+                refuse()
             reads.append(encode_read(slot, side, self._names.number(name)))
             return getattr(node, name)
 

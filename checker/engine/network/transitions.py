@@ -14,7 +14,16 @@ from attrs import evolve
 from checker.engine.network.conditions import Unsupported
 from checker.engine.network.handlers import Handlers
 from checker.engine.network.initial import list_fuller_worlds
-from checker.engine.network.shared import HISTORY, REPLIES, CallFailed, Effect, SharedStates, describe_excess
+from checker.engine.network.shared import (
+    DISK_LOSSES,
+    HISTORY,
+    OPERATIONS,
+    REPLIES,
+    CallFailed,
+    Effect,
+    SharedStates,
+    describe_excess,
+)
 from checker.engine.network.symmetry import Asymmetric, OrbitNumbering, Permutations
 from checker.engine.network.tracking import Local, Tracker
 from checker.engine.reference.system import ReferenceSystem
@@ -33,6 +42,7 @@ from checker.frontend.frozen_cluster import has_standard_environment
 from checker.lang.cluster import Cluster
 from checker.lang.freezing import thaw
 from checker.lang.protocol import C, CancelTimer, Reply, Send, SetTimer
+from checker.lang.system_cluster import LOSE_DISK, SystemCluster, TimedCluster
 from checker.lang.types import FiniteType
 from checker.lang.values import Bag, Map, order
 from checker.lang.world import Packet
@@ -51,6 +61,8 @@ class Cause(Enum):
     CRASH = "recover"
     RESTART = "start"
     PROBE = "remember"
+    DISK_LOSS = "_without_disk"
+    TICK = "_tick"
 
 
 class Event(NamedTuple):
@@ -98,6 +110,7 @@ class ClusterTransitions:
         self._slots = {me: slot for slot, me in enumerate(self.identities)}
         self._commands = self._list_commands()
         self._actions = frozenset(system.action_names)
+        self._is_timed = isinstance(self._model, TimedCluster)
         self._node_fault = checker_of(handlers.node_type)
         self._packet_fault = checker_of(handlers.packet_type)
         self._build_numberings(any_crashes)
@@ -129,7 +142,7 @@ class ClusterTransitions:
             return Event(event.cause, identity(event.node, p), identity(event.sender, p), content)
 
         def permute_local(local: Local, p: int) -> Local:
-            return Local(self._nodes.list_images(local.node)[p], timers(local.timers, p), local.is_down)
+            return Local(self._nodes.list_images(local.node)[p], timers(local.timers, p), *local[2:])
 
         def permute_outputs(outputs: Outputs, p: int) -> Outputs:
             sends, replies, started, cancelled, excess = outputs
@@ -181,15 +194,26 @@ class ClusterTransitions:
         """Return the frozen world of a state, with an empty network."""
         first, values = self.worlds[0], self.shared.decode(state.shared)
         parts = dict(zip(self.identities, map(self._locals.values.__getitem__, state.locals), strict=True))
+        is_ticked = self._is_timed and self.shared.is_leaving(state.shared)
+        nodes = (self._tick(x.node) if is_ticked and x.is_waiting else x.node for x in parts.values())
         return type(first)(
-            Map([self._nodes.values[local.node] for local in parts.values()]),
+            Map([self._nodes.values[node] for node in nodes]),
             Bag(),
             first.links,
             Map({me: local.timers for me, local in parts.items()}),
             frozenset([me for me, local in parts.items() if local.is_down]),
-            *values[:HISTORY],
+            *values[:DISK_LOSSES],
             self.shared.build_history(values[HISTORY:]),
+            *(
+                (values[DISK_LOSSES], (), values[OPERATIONS])
+                if isinstance(self._model, SystemCluster)
+                else ()
+            ),
         )
+
+    def _tick(self, number: int) -> int:
+        me, node = self._nodes.values[number]
+        return self._nodes.number((me, self._handlers.extensions["_tick"](node)))
 
     def _split_initial(self, world: Any) -> tuple[State, Sequence[int]]:
         for packets in ([], *([packet] for packet in world.in_flight)):
@@ -221,6 +245,7 @@ class ClusterTransitions:
     def _encode_effect(self, number: int) -> int:
         effect = self._effects.values[number]
         is_guarded = effect.requests or effect.crashes or effect.bound or effect.fails or effect.is_probe
+        is_guarded = is_guarded or effect.loses_disk or effect.joins is not None
         return number << 2 | (GUARDED if is_guarded else 0)
 
     def _number_effect(self, effect: Effect) -> int:
@@ -232,7 +257,7 @@ class ClusterTransitions:
         return self._encode_event(self._events.number(Event(Cause.MESSAGE, to, sender, message))), None
 
     def _check_local(self, local: int) -> BoundReached | None:
-        node, timers, _ = self._locals.values[local]
+        node, timers, *_ = self._locals.values[local]
         if fault := self._node_fault(self._nodes.values[node][1]):
             return describe_excess(fault.under("nodes[]"))
         fault = self._handlers.timers_type.fault(timers)
@@ -250,13 +275,23 @@ class ClusterTransitions:
         return self._own_events[local]
 
     def _compute_events(self, local: int) -> Sequence[int]:
-        number, timers, is_down = self._locals.values[local]
-        me, node = self._nodes.values[number]
+        number, timers, is_down, is_waiting = self._locals.values[local]
+        (me, node), extensions = self._nodes.values[number], self._handlers.extensions
         causes: list[tuple[Cause, Any]] = []
-        if is_down:
+        if self._is_timed and not extensions["_is_overdue"](node):
+            causes.append((Cause.TICK, None))
+        if is_waiting:
+            pass
+        elif is_down:
             causes += [(Cause.RESTART, None)] * (self._model.restarts or "node_restarts" in self._actions)
+            causes += [(Cause.DISK_LOSS, None)] * (LOSE_DISK in self._actions)
         else:
-            causes += [(Cause.TIMER, t) for t in sorted(timers, key=order) if self._may_fire(local, me, t)]
+            due = [
+                timer
+                for timer in sorted(timers, key=order)
+                if not self._is_timed or extensions["_is_due"](node, timer)
+            ]
+            causes += [(Cause.TIMER, timer) for timer in due if self._may_fire(local, me, timer)]
             causes += [(Cause.REQUEST, command) for command in self._filter_commands(me, node)]
             causes += [(Cause.CRASH, None)] * (self._model.crashes > 0 or "node_crashes" in self._actions)
             causes += [(Cause.PROBE, None)] * (self._skips_idle_steps and self.shared.has_history)
@@ -269,7 +304,8 @@ class ClusterTransitions:
         """True if some node can take a step of its own in each of its states, once a search has finished.
 
         Then no network of any size has a deadlock. A timer that fires, an accepted request and a restart all count as
-        steps even beyond the bounds, provided that the spec has not restricted these actions. The search has listed
+        steps even beyond the bounds, provided that the spec has not restricted these actions. While a timer counts
+        down, either time passes or some timer is due. The search has listed
         the events of every reachable state of a node, or of its image under a permutation.
         """
         if not has_standard_environment(self._model):
@@ -280,9 +316,13 @@ class ClusterTransitions:
             Cause.RESTART: "node_restarts",
         }
         causes, resting = {cause for cause, name in actions.items() if name in self._actions}, set[int]()
+        may_tick = self._is_timed and type(self._model).may_fire is Cluster.may_fire
         for local, events in self._own_events.items():
-            if causes.isdisjoint(map(self.find_cause, events)):
-                me, _ = self._nodes.values[self._locals.values[local].node]
+            me, node = self._nodes.values[self._locals.values[local].node]
+            is_counting = may_tick and self._handlers.extensions["_is_counting"](node)
+            if causes.isdisjoint(map(self.find_cause, events)) and not (
+                is_counting or self._locals.values[local].is_waiting
+            ):
                 resting.update(images[self._slots[me]] for images in self.node_images)
         return bool(self._own_events) and len(resting) < len(self.identities)
 
@@ -392,12 +432,26 @@ class ClusterTransitions:
 
     def _compute_row(self, local: int, event: int) -> Sequence[Outcome]:
         cause, me, _, content = self._events.values[event]
-        number, timers, is_down = self._locals.values[local]
+        number, timers, is_down, is_waiting = self._locals.values[local]
         effect = _NOTHING
         try:
             if cause is _MESSAGE:
-                if is_down or (self._skips_idle_steps and self._find_result(number, event) == (number, 0)):
+                if (
+                    is_down
+                    or is_waiting
+                    or (self._skips_idle_steps and self._find_result(number, event) == (number, 0))
+                ):
                     return ()
+            elif cause is Cause.TICK:
+                ticked = Local(self._tick(number) if is_waiting else number, timers, is_down, not is_waiting)
+                effect = Effect(joins=not is_waiting)
+                return self._list_outcomes(self._locals.number(ticked), effect, (), None)
+            elif cause is Cause.DISK_LOSS:
+                effect = Effect(loses_disk=True)
+                blank = self._nodes.number(
+                    (me, self._handlers.extensions["_without_disk"](self._nodes.values[number][1]))
+                )
+                return self._list_outcomes(self._locals.number(Local(blank, timers, True)), effect, (), None)
             elif cause is Cause.TIMER:
                 timers -= {content}
             elif cause is Cause.REQUEST:
@@ -432,18 +486,20 @@ class ClusterTransitions:
 
     def _finish_step(self, node: int, timers: frozenset[Any], effect: Effect, outputs: int) -> list[Outcome]:
         sends, values, started, cancelled, excess = self._outputs.values[outputs]
-        replies = [self.shared.number_atom(REPLIES, value) for value in values]
-        # The last of these delivers every reply.
-        effects = [effect]
-        for count in range(1, len(replies) + 1):
+        me, effects = self._nodes.values[node][0], [effect]  # the last effect delivers every reply
+        for count in range(1, len(values) + 1):
             effects += [
-                effect._replace(added=effect.added.union(some)) for some in combinations(replies, count)
+                effect._replace(
+                    added=effect.added.union([self.shared.number_atom(REPLIES, value) for value in some]),
+                    answers=(me, frozenset(some)) if self.shared.records_operations else None,
+                )
+                for some in combinations(values, count)
             ]
         target, row = self._locals.number(Local(node, timers - cancelled | started, False)), []
         for option in effects[:-1] if "network_loses" in self._actions else ():
             row += self._list_outcomes(target, _mark_lossy(option), sends, excess)
         row += self._list_outcomes(target, effects[-1], sends, excess)
-        if "node_crashes_while_sending" in self._actions and (sends or replies or excess):
+        if "node_crashes_while_sending" in self._actions and (sends or values or excess):
             for option in effects:
                 option = _mark_lossy(option._replace(crashes=not self.shared.any_crashes))
                 row += self._list_outcomes(self._recover(node), option, sends, None)

@@ -16,6 +16,7 @@ from itertools import islice
 from random import Random
 from typing import Any, NamedTuple
 
+from checker.engine.simulation.clock import wait_for
 from checker.engine.simulation.scheduler import Message
 from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
@@ -27,12 +28,13 @@ from checker.lang.goals import takes_model
 from checker.lang.node_handlers import list_running_classes
 from checker.lang.node_runner import Runners
 from checker.lang.node_steps import STEPS, copy_value, isolate
-from checker.lang.plain import field_names
+from checker.lang.plain import field_names, python_class
 from checker.lang.protocol import Send
 from checker.lang.records import evolve
+from checker.lang.system_cluster import LOSE_DISK, TICK, list_environment_methods
 from checker.lang.thawed import seal
 from checker.lang.values import order
-from checker.lang.world import Packet, World
+from checker.lang.world import Packet
 from checker.lang.wrappers import as_written
 
 DELIVER, COPY, FIRE, REQUEST = "network_delivers", "network_delivers_a_copy", "timer_fires", "client_requests"
@@ -46,11 +48,16 @@ PARAMETERS = {
     CRASH: ["node"],
     RESTART: ["node"],
     LOSE: ["begun", "lost"],
+    LOSE_DISK: ["node"],
+    TICK: [],
 }
 """The actions that the scheduler knows. Any other gets random arguments."""
 
 RAISES = "raises "
 """The prefix of a finding's name if the spec has raised an exception."""
+
+DISK_LOSSES = 0.3
+"""The probability that a crash empties the disk, while the model allows that."""
 
 MAX_VALUES, MAX_IN_FLIGHT = 20_000, 400
 """Maximum number of values of a type that are listed, and of messages with which a run goes on."""
@@ -93,10 +100,12 @@ class Instance:
         self.model: Any = copy.copy(isolate(declaration.model))
         self.runners = Runners(declaration.model) if list_running_classes(type(declaration.model)) else None
         self.actions = {action.name: action for action in (*declaration.initial, *declaration.actions)}
+        self._environment = list_environment_methods(type(declaration.model))
         self.known = {
             name
             for name, action in self.actions.items()
             if [parameter.name for parameter in action.parameters] == PARAMETERS.get(name)
+            and name in self._environment
         }
         self.others = [action for action in declaration.actions if action.name not in self.known]
         self.properties = properties
@@ -134,8 +143,9 @@ class Instance:
     def _find_read(self, prop: Property) -> Collection[str]:
         function, cls = as_written(prop.function), type(self.declaration.model)
         is_step = prop.kind == "step"  # it may forbid a step that leaves its fields unchanged
-        read = None if is_step else find_touched_fields(function, 1, cls, World, may_return=False)
-        return frozenset(field_names(World)) if read is None else read
+        world = python_class(self.declaration.state.cls)
+        read = None if is_step else find_touched_fields(function, 1, cls, world, may_return=False)
+        return frozenset(field_names(world)) if read is None else read
 
     @property
     def has_started(self) -> bool:
@@ -175,7 +185,7 @@ class Instance:
 
     def is_own(self, action: str) -> bool:
         """True if the spec defines or overrides an action."""
-        return self._functions[action] is not getattr(Cluster, action, None)
+        return self._functions[action] is not self._environment.get(action)
 
     def is_inside(self, world: Any) -> bool:
         """True if a state is within the model's boundary."""
@@ -252,7 +262,7 @@ class Instance:
         """
         changed = {
             name
-            for name in field_names(World)
+            for name in field_names(type(after))
             if before is None
             or ((old := getattr(before, name)) is not (new := getattr(after, name)) and old != new)
         }
@@ -383,7 +393,24 @@ class ClusterNodes:
 
     def fire(self, node: int, timer: Any) -> None:
         """See `Nodes`."""
-        self.take(FIRE, self.names[node], timer)
+        due = (
+            wait_for(self, self.instance.model, node, timer) if TICK in self.instance.known else (node, timer)
+        )
+        if due is not None:
+            self.take(FIRE, self.names[due[0]], due[1])
+
+    def list_states(self) -> Sequence[Any]:
+        """See `Clock`."""
+        return [self.world.nodes[name] for name in self.names]
+
+    def tick(self) -> bool:
+        """See `Clock`. If a message holds time up, it arrives instead."""
+        if self.take(TICK):
+            return True
+        oldest = sorted(self.world.waited[-1], key=order) if self.world.waited else list_in_flight(self.world)
+        if self.instance.model.max_delay is not None:
+            any(self.take(DELIVER, head) for packet in oldest for head in self._find(packet))
+        return False
 
     def list_commands(self, node: int) -> Sequence[Any]:
         """Return the commands that clients may send to a node."""
@@ -416,7 +443,9 @@ class ClusterNodes:
     def crash(self, node: int, random: Random) -> None:
         """See `Nodes`."""
         if CRASH in self.instance.known and self.world.crashes < self.instance.model.crashes:
-            self.take(CRASH, self.names[node])
+            has_crashed = self.take(CRASH, self.names[node])
+            if has_crashed and LOSE_DISK in self.instance.known and random.random() < DISK_LOSSES:
+                self.take(LOSE_DISK, self.names[node])
 
     def restart(self, node: int) -> None:
         """See `Nodes`."""
@@ -425,6 +454,8 @@ class ClusterNodes:
 
     def take_other_step(self, random: Random) -> None:
         """See `Nodes`."""
+        if TICK in self.instance.known:
+            self.take(TICK)
         if self.instance.others:
             action, length, world = random.choice(self.instance.others), len(self.trace), self.world
             self.take_any(action, random)

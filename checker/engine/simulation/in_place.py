@@ -16,10 +16,12 @@ from typing import Any, NoReturn
 
 from checker.engine.network.fields import find_reads
 from checker.engine.simulation.calm import MIN_AGE
+from checker.engine.simulation.clock import list_overdue, wait_for
 from checker.engine.simulation.cluster import (
     COPY,
     CRASH,
     DELIVER,
+    DISK_LOSSES,
     FIRE,
     LOSE,
     MAX_IN_FLIGHT,
@@ -35,12 +37,14 @@ from checker.engine.simulation.cluster import (
 from checker.engine.simulation.scheduler import Message
 from checker.frontend.frozen_cluster import has_standard_environment
 from checker.lang.cluster import Cluster
+from checker.lang.consistency import DECLARED, list_consistency_models
 from checker.lang.errors import SpecError
 from checker.lang.node_handlers import list_running_classes
 from checker.lang.node_runner import Step
 from checker.lang.protocol import Reply, Send, SetTimer
+from checker.lang.system_cluster import LOSE_DISK, TICK, TimedCluster
 from checker.lang.values import Bag
-from checker.lang.world import Packet, World
+from checker.lang.world import Packet, SystemWorld
 from checker.lang.wrappers import as_written
 
 EAGER_RUNS = 0.25
@@ -56,7 +60,7 @@ SPARE_REQUESTS = 2
 """How many of its requests a haunted run leaves to its forks, unless it has few."""
 
 _NETWORK = frozenset({"in_flight", "links"})
-_BOOKKEEPING = _NETWORK | {"timers", "down", "crashes", "requests"}
+_BOOKKEEPING = _NETWORK | {"timers", "down", "crashes", "requests", "disk_losses"}
 
 
 class Suspected(Exception):
@@ -64,8 +68,12 @@ class Suspected(Exception):
 
 
 def can_run_in_place(model: object) -> bool:
-    """True for node classes in the standard environment, to which the model may have added actions."""
-    return has_standard_environment(model) and bool(list_running_classes(type(model)))
+    """True for node classes in the standard environment, to which the model may have added actions.
+
+    Only whole states have the ages of messages.
+    """
+    has_ages = isinstance(model, TimedCluster) and model.max_delay is not None
+    return has_standard_environment(model) and bool(list_running_classes(type(model))) and not has_ages
 
 
 class Watch:
@@ -82,7 +90,11 @@ class Watch:
             cls.remember is not Cluster.remember,
             cls.may_fire is not Cluster.may_fire,
         )
-        self.invariants = [(holds, frozenset(find_reads(declaration, holds))) for holds in invariants]
+        self.invariants = [
+            (holds, frozenset(["operations"] if hasattr(holds, DECLARED) else find_reads(declaration, holds)))
+            for holds in invariants
+        ]
+        self.records = bool(list_consistency_models(cls))
         others = find_reads(declaration, *self.step_properties, *self.boundary, cls.may_fire)
         self.reads = frozenset(others).union(*(reads for _, reads in self.invariants))
 
@@ -101,6 +113,8 @@ class InPlaceNodes:
     _requests: int
     _replies: frozenset[Any]
     _history: Any
+    _disk_losses: int
+    _operations: Any
 
     def __init__(
         self, instance: Instance, watch: Watch, first: Taken, random: Random, *, is_haunted: bool
@@ -186,9 +200,24 @@ class InPlaceNodes:
         """See `Nodes`."""
         if self._changed:
             self.check()
+        if TICK in self._instance.known:
+            node, timer = wait_for(self, self._model, node, timer) or (node, "")
         if timer in self._timers[node]:
             handler = partial(self._time_out, node) if self._watch.times else self._runners[node].timeout
             self._take(node, (FIRE, self._names[node], timer), handler, timer)
+
+    def list_states(self) -> Sequence[Any]:
+        """See `Clock`."""
+        return self._states
+
+    def tick(self) -> bool:
+        """See `Clock`."""
+        if list_overdue(self, self._model):
+            return False
+        self.calls += 1
+        self._states = [*map(self._model._tick, self._states)]
+        self._steps.append((TICK,))
+        return True
 
     def _time_out(self, node: int, state: Any, timer: str) -> Step | None:
         may_fire = self._model.may_fire(self._build_world(), self._names[node], timer)
@@ -201,7 +230,8 @@ class InPlaceNodes:
         if self._requests + self._spare < self._model.requests and node not in self._down:
             for _ in range(min(3, (len(commands) + 2) // 3)):  # a node may refuse some and accept others
                 command = commands[int(random.random() * len(commands))]
-                if self._take(
+                is_new = not self._watch.records or self._model._is_new_request(self._operations, command)
+                if is_new and self._take(
                     node, (REQUEST, self._names[node], command), self._runners[node].request, command
                 ):
                     return True
@@ -229,6 +259,9 @@ class InPlaceNodes:
             self.check()
             name = self._names[node]
             self._take(node, (CRASH, name), lambda state: (self._model.recover(name, state), []))
+            may_lose = LOSE_DISK in self._instance.known and self._disk_losses < self._model.disk_losses
+            if may_lose and node in self._down and random.random() < DISK_LOSSES:
+                self._take(node, (LOSE_DISK, name), lambda state: (self._model._without_disk(state), []))
 
     def restart(self, node: int) -> None:
         """See `Nodes`."""
@@ -237,6 +270,8 @@ class InPlaceNodes:
 
     def take_other_step(self, random: Random) -> None:
         """See `Nodes`. Only the model can take such a step, on a whole state."""
+        if TICK in self._instance.known:
+            self.tick()
         others = [action.name for action in self._instance.others]
         if not others or (others == [CRASH_IN_STEP] and random.random() >= CRASHES_IN_STEP):
             return
@@ -267,8 +302,9 @@ class InPlaceNodes:
                 return False
             state, effects = result
             history = self._history
-            if self._watch.remembers and step[0] is not CRASH:
+            if self._watch.remembers and step[0] not in (CRASH, LOSE_DISK):
                 history = self._model.remember(history, self._names[node], old, state)
+            operations = self._record(node, step, effects) if self._watch.records else ()
         except SpecError:
             raise
         except Exception:
@@ -285,7 +321,7 @@ class InPlaceNodes:
             if is_remembered:
                 seen.append("history")
             timers = self._timers[node]
-            if not self._commit(node, step, state, effects, history, seen):
+            if not self._commit(node, step, (state, history, operations), effects, seen):
                 return False
             epoch = self._epochs[node]
             if timers != self._timers[node]:
@@ -301,10 +337,28 @@ class InPlaceNodes:
                 self._haunt(node)
         return True
 
+    def _record(self, node: int, step: tuple[Any, ...], effects: list[Any]) -> Any:
+        """Return the recorded operations after a step."""
+        operations, name = self._operations, self._names[node]
+        if step[0] is REQUEST:
+            operations = self._model._record_request(operations, name, step[2])
+        for effect in effects:
+            if type(effect) is Reply:
+                operations = self._model._record_reply(operations, name, effect.value)
+        return operations
+
     def _commit(
-        self, node: int, step: tuple[Any, ...], state: Any, effects: list[Any], history: Any, seen: list[str]
+        self,
+        node: int,
+        step: tuple[Any, ...],
+        values: tuple[Any, Any, Any],
+        effects: list[Any],
+        seen: list[str],
     ) -> bool:
-        """Take a step. `seen` has the fields that it changes and that a property mentions."""
+        """Take a step to the node's state, the history and the operations in `values`.
+
+        `seen` has the fields that it changes and that a property mentions.
+        """
         watch, action, timers, sends = self._watch, step[0], self._timers[node], []
         before = self._build_world() if watch.sees_steps else None
         if action is FIRE:
@@ -315,15 +369,18 @@ class InPlaceNodes:
             timers, self._down, self._crashes = (), self._down | {node}, self._crashes + 1
         elif action is RESTART:
             self._down -= {node}
+        elif action is LOSE_DISK:
+            self._disk_losses += 1
         for effect in effects:
             if (cls := type(effect)) is Send:
                 sends.append(effect)
             elif cls is Reply:
                 self._replies |= {effect.value}
-                seen.append("replies")
+                seen += "replies", "operations"
             elif (effect.timer in timers) != (cls is SetTimer):
                 timers = _toggle(timers, effect.timer)
-        self._states[node], self._timers[node], self._history = state, timers, history
+        self._states[node], self._history, self._operations = values
+        self._timers[node] = timers
         seen += self._bookkeeping
         if before is not None and seen:
             after = self._build_world()
@@ -410,9 +467,10 @@ class InPlaceNodes:
             self._slots.map(self._states.__getitem__),
             frozenset(map(self._names.__getitem__, self._down)),
         )
-        return World(
-            nodes, in_flight, links, timers, down, self._crashes, self._requests, self._replies, self._history
-        )
+        return SystemWorld(
+            nodes, in_flight, links, timers, down, self._crashes, self._requests, self._replies, self._history,
+            self._disk_losses, (), self._operations,
+        )  # fmt: skip
 
     def _restore(self, world: Any) -> None:
         """Take over a whole state, apart from its network."""
@@ -423,6 +481,8 @@ class InPlaceNodes:
         self._requests = world.requests
         self._replies = world.replies
         self._history = world.history
+        self._disk_losses = world.disk_losses
+        self._operations = world.operations
 
     def _adopt(self, world: Any) -> None:
         self._restore(world)

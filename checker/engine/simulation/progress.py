@@ -14,6 +14,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, S
 from random import Random
 from typing import Any, NamedTuple
 
+from checker.engine.simulation.clock import list_overdue
 from checker.engine.simulation.cluster import (
     DELIVER,
     FIRE,
@@ -31,8 +32,9 @@ from checker.frontend.declared import Action
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.goals import Goal, find_id_field
-from checker.lang.node_class import BaseNode, handled_types
+from checker.lang.node_class import BaseNode, handled_types, list_countdowns
 from checker.lang.protocol import Reply, SetTimer
+from checker.lang.system_cluster import TICK
 from checker.lang.world import Packet
 
 SPARE_REQUESTS = 3
@@ -168,6 +170,8 @@ class _Ending(Ending):
         for name, goal in self._progress.goals.items():
             self.name, self._goal = name, goal
             if all(map(cluster.is_up, self.nodes)) and is_quorum(cluster, goal, self.nodes):
+                if goal.all_accepted:
+                    self.pursue(self._find_unanswered, check_first=True)
                 if goal.kind == "answers":
                     self._pursue_answer(goal)
                 elif goal.makes_requests:
@@ -191,6 +195,28 @@ class _Ending(Ending):
             return None
         first, second = (f"{self._names[index]} has {show(values[index])}" for index in (0, other))
         return Unmet(self.name, f"{first}, while {second}")
+
+    def _find_unanswered(self) -> Unmet | None:
+        """Without ids, a node answers its requests in order. A crash ends the wait of its clients."""
+        cluster, waiting = self.cluster, list[tuple[int, Any, Any]]()
+        for number, step in enumerate(cluster.trace):
+            if step.action == REQUEST:
+                waiting.append((number, *step.arguments))
+            for me, reply in (
+                (me, x.value) for me, effects in step.effects for x in effects if isinstance(x, Reply)
+            ):
+                answered = [each for each in waiting if each[1] == me and self._matches(each[2], reply)][:1]
+                waiting = [each for each in waiting if each not in answered]
+            waiting = [each for each in waiting if each[1] not in step.world.down]
+        for number, node, request in waiting:
+            if node in self._names and isinstance(request, self._goal.requests or object):
+                return Unmet(self.name, f"{node} never answers the request {show(request)} of step {number}")
+        return None
+
+    def _matches(self, request: Any, reply: Any) -> bool:
+        cluster = self.cluster
+        has_ids = None not in (_find_id_field(cluster, reply), _find_id_field(cluster, request))
+        return not has_ids or identify_request(cluster, reply) == identify_request(cluster, request)
 
     def _pursue_with_requests(self, goal: Goal) -> None:
         cluster, start, function = self.cluster, self.length, goal.function
@@ -296,12 +322,7 @@ class _Ending(Ending):
         asked, request = cluster.trace[index].arguments
         for me, effects in (pair for step in cluster.trace[index:] for pair in step.effects):
             replies += [each.value for each in effects if isinstance(each, Reply) and me == asked]
-        return [
-            reply
-            for reply in replies
-            if None in (_find_id_field(cluster, reply), _find_id_field(cluster, request))
-            or identify_request(cluster, reply) == identify_request(cluster, request)
-        ]
+        return [reply for reply in replies if self._matches(request, reply)]
 
     def _describe_replies(self, start: int) -> str:
         if self._list_replies(start):
@@ -428,7 +449,9 @@ class _Ending(Ending):
     def list_timers(self, node: int) -> Sequence[Any]:
         """The spec's own actions count as timers of one node, unless they are faults."""
         others = self.cluster.instance.others if node == self.nodes[0] else ()
-        return [*self.cluster.list_timers(node), *(action for action in others if not action.fault)]
+        countdowns = list_countdowns(self.cluster.world.nodes[self.cluster.names[node]])
+        due = [timer for timer in self.cluster.list_timers(node) if countdowns.get(timer, 0) <= 0]
+        return [*due, *(action for action in others if not action.fault)]
 
     def is_routine(self, node: int, timer: Any) -> bool:
         if isinstance(timer, Action):
@@ -454,10 +477,31 @@ class _Ending(Ending):
 
     def end_round(self) -> object:
         cluster = self.cluster
+        if TICK in cluster.instance.known:
+            self._wait_for_timer()
         cluster.lose_all(lambda packet: packet.to not in self._names)
         if not is_quorum(cluster, self._goal, self.nodes):
             raise _Excused
         return cluster.world
+
+    def _wait_for_timer(self) -> None:
+        """Let time pass until a timer of the group is due. The nodes that are cut off must not hold it up."""
+        cluster = self.cluster
+
+        def find_next() -> int:
+            states = cluster.list_states()
+            return min(
+                (ticks for node in self.nodes for ticks in list_countdowns(states[node]).values()), default=0
+            )
+
+        while find_next() > 0:
+            overdue = list_overdue(cluster, cluster.instance.model)
+            if not (
+                cluster.take(FIRE, cluster.names[overdue[0][0]], overdue[0][1])
+                if overdue
+                else cluster.take(TICK)
+            ):
+                return
 
     def list_shapes(self, start: int, stop: int) -> Sequence[object]:
         return [

@@ -25,7 +25,18 @@ from checker.engine.simulation.calm import CalmRun, SplitRun
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Instance, Trace, Violated
 from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
-from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, RELAY, TURNS, Message, Nodes, Run, Style
+from checker.engine.simulation.scheduler import (
+    CROWD,
+    DUEL,
+    RATES,
+    RELAY,
+    SCATTER,
+    TURNS,
+    Message,
+    Nodes,
+    Run,
+    Style,
+)
 from checker.engine.simulation.shortening import drop_duplicates, repeat, reproduce, shorten
 from checker.frontend.declared import Property
 from checker.lang.goals import Goal
@@ -44,6 +55,9 @@ FEW_NODES, MANY_NODES = (
     (None, RATES, RELAY, *[DUEL] * 8),
 )
 """The styles of the runs in place, with up to three nodes and with more. None stands for a calm run."""
+
+CLIENTS, CLIENT_RUNS = (RATES, SCATTER, SCATTER), 0.6
+"""The styles of this share of the runs if the model declares a consistency model."""
 
 HAUNTED_RUNS = 0.3
 """The share of those that offer old messages and allow duplicates. With many nodes, all duels do."""
@@ -126,10 +140,12 @@ class Runs:
             self._in_place_steps += TURNS[-1]
             return None
         has_many = len(start[0].world.nodes) > 3
-        style = random.choice(MANY_NODES if has_many else FEW_NODES)
+        is_for_clients = self._watch is not None and self._watch.records and random.random() < CLIENT_RUNS
+        style = random.choice(CLIENTS if is_for_clients else MANY_NODES if has_many else FEW_NODES)
         is_haunted = random.random() < HAUNTED_RUNS or (has_many and style is DUEL)
         instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance
         turns = TURNS[2:] if style is DUEL else TURNS[1:]  # a short duel seldom gets to a third leader
+        turns = TURNS[1:2] if is_for_clients else turns  # the requests are soon used up
 
         def play(nodes: Nodes) -> None:
             CalmRun(nodes, random).play() if style is None else Run(nodes, random, [style]).play(turns)

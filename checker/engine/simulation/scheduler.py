@@ -79,6 +79,16 @@ STORM: Style = {
 CROWD: Style = {"hurry": (0.3, 0.6), "noise": (0.5, 1), "request": (0.6,)}
 """The same for a crowd of clients, whose requests at different nodes overlap."""
 
+SCATTER: Style = {
+    **dict.fromkeys(("patient", "pair", "noise", "flush", "hurry"), (0,)),
+    **dict.fromkeys(("move", "swap", "request"), (1,)),
+    "shrink": (0.3, 0.6),
+    "cut": (0, 0.08),
+    "wide": (0, 0.2),
+    "apart": (0.6,),  # a new group overlaps the last as little as it can; no other style has this
+}
+"""The same for requests that each go to another node and quorum, and some of which stop halfway."""
+
 PATIENCE, MAX_ISOLATION = 3, 7
 """Maximum number of further turns for a patient driver, and for one whose group has shrunk, which piles up requests."""
 
@@ -252,7 +262,10 @@ class Run(Courier):
 
     def _choose_group(self, peers: int) -> None:
         others = [node for node in range(self._nodes.size) if node != self._driver]
-        self._group, self._is_deaf = {self._driver, *self._random.sample(others, peers)}, self._chance("deaf")
+        chosen = self._random.sample(others, peers)
+        if "apart" in self._rates and len(self._group) > peers and self._chance("apart"):
+            chosen = sorted(self._random.sample(others, len(others)), key=self._group.__contains__)[:peers]
+        self._group, self._is_deaf = {self._driver, *chosen}, self._chance("deaf")
 
     def _take_turn(self, node: int) -> None:
         nodes, random = self._nodes, self._random

@@ -169,8 +169,17 @@ def _check_body(
     if definition is None or not definition.args.args:
         return
     me, fields = definition.args.args[0].arg, field_hints(code).keys() - fixed_fields(code).keys()
-    for node in ast.walk(definition):
+    countdowns = {*code.__quorate_countdowns__.values()}
+    countdowns |= {"ticks_left"} if countdowns and not _is_written(code.ticks_left) else set()  # type: ignore[arg-type]
+    for node in () if source.is_generated(file) and method.__name__ == "ticks_left" else ast.walk(definition):
         match node:
+            case ast.Attribute(ast.Name(owner), name) if owner == me and name in countdowns:
+                yield node_error(
+                    f"`{method.__name__}` uses the countdown of a timer",
+                    "Keep a field of your own, and change it in the timer's handler. Only properties may call `ticks_left`.",
+                    source.at_node(file, node),
+                    "A running node learns of time only when a timer fires.",
+                )
             case ast.Attribute(ast.Name(owner), name, ast.Store()) if owner == me and name not in fields:
                 if hasattr(code, name) and getattr(getattr(code, name), "fset", None):
                     continue
@@ -183,7 +192,9 @@ def _check_body(
                     else f"{close}Declare it: {name}: ... = ..."
                 )
                 yield node_error(f"`{name}` {what}", instead, source.at_node(file, node))
-            case ast.Call(ast.Attribute(ast.Name(owner), "set_timer" | "cancel_timer"), [ast.Constant(name)]):
+            case ast.Call(
+                ast.Attribute(ast.Name(owner), "set_timer" | "cancel_timer"), [ast.Constant(name), *_]
+            ):
                 if owner == me and name not in timers_of(code):
                     is_method = inspect.isfunction(getattr(code, str(name), None))
                     yield node_error(

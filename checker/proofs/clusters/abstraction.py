@@ -39,18 +39,20 @@ from checker.frontend.relaxed import marks_of_constants
 from checker.lang import records
 from checker.lang.bounds import Between, Provided
 from checker.lang.cluster import Cluster, RecordingCluster
+from checker.lang.consistency import list_consistency_models
 from checker.lang.errors import CallError, SpecError
 from checker.lang.extensions import REPLACED
 from checker.lang.hints import type_arguments
 from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Role
 from checker.lang.protocol import C
+from checker.lang.system_cluster import LOSE_DISK, SystemCluster, TimedCluster, list_own_classes
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType
 from checker.lang.world import PROOF_FIELDS, World
 from checker.lang.wrappers import as_written
 from checker.proofs.clusters.dependence import OPAQUE, Uses, is_antitone, names_world, reads_only_members
-from checker.proofs.clusters.environment import PendingNetwork, SentNetwork, always_may_fire
+from checker.proofs.clusters.environment import UNRECORDED, PendingNetwork, SentNetwork, always_may_fire
 from checker.proofs.clusters.worlds import PendingWorld, SentWorld
 from checker.proofs.first_order.free_constants import identifiers_in
 
@@ -71,6 +73,7 @@ _ACTIONS = ("network_delivers", "timer_fires", "client_requests", "node_crashes"
 _SUBSUMED = ("network_delivers_a_copy", "network_loses", "node_crashes_while_sending")
 _STEPS = ("initial", "action")
 _NAMES_WORLD = "it uses the class `World`, which the states of a proof do not have"
+_CONSISTENCY = "proofs skip a consistency model, which only `quorate check` decides"
 _ORIGIN = "__quorate_cluster__"
 
 
@@ -114,6 +117,7 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
         for name, (_, role) in marked.items()
         if name not in unused and role.kind not in _STEPS and names_world(type(model), [name])
     }
+    excluded |= dict.fromkeys(list_consistency_models(type(model)), _CONSISTENCY)
     removed = frozenset({*unused, *excluded, *_bypassed_overrides(model)})
     while True:
         derived = declare(_derive(model, evolve(precision, counters=COUNTERS), removed))
@@ -142,6 +146,8 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
     excluded |= dict.fromkeys(uncounted, "it reads the number of crashes or requests")
     removed |= uncounted
     ignored = removed & {*_ACTIONS, "may_fire", *(boundary.name for boundary in declaration.boundary)}
+    if isinstance(model, TimedCluster) and model.max_delay is not None:
+        ignored |= {"max_delay"}
     return Abstraction(_derive(model, precision, removed), precision, excluded, ignored, derived)
 
 
@@ -208,6 +214,8 @@ def _derive_class(cls: type[Any], precision: Precision, removed: frozenset[str])
             _SUBSUMED, (f"unrestricted_{name}" for name in _ACTIONS if name not in removed)
         ),
     }
+    if issubclass(cls, SystemCluster):
+        members |= UNRECORDED
     if "may_fire" in removed:
         members["may_fire"] = always_may_fire
     for name, (function, role) in marked_methods(cls).items():
@@ -243,8 +251,9 @@ def _require_conditions(declaration: Declaration) -> None:
         raise Unsupported("its constructor changes the constants that it is given")
     if names_world(cls, (name for name, (_, role) in marked.items() if role.kind in _STEPS)):
         raise Unsupported(_NAMES_WORLD)
-    if _is_overridden(cls, "first_sends"):
-        raise Unsupported("`first_sends` is overridden")
+    for name in ("first_sends", LOSE_DISK):
+        if any(name in vars(owner) for owner in list_own_classes(cls)):
+            raise Unsupported(f"`{name}` is overridden")
     own = {*dir(PendingNetwork), *(f"_counts_{name}" for name in COUNTERS)} - set(dir(Cluster))
     for name in dir(cls):
         if (name in own and not name.startswith("__")) or name.endswith(STUTTERING):

@@ -15,7 +15,7 @@ from checker.compiler.ir.program import Function, Predicate, Program, Transition
 from checker.compiler.ir.traversal import iter_subexpressions, operands
 from checker.frontend.bytecode import nested_code
 from checker.frontend.walker import Origin, Walker
-from checker.lang import cluster
+from checker.lang import cluster, system_cluster
 from checker.lang.errors import Location
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType, SeqType, SetType
@@ -41,7 +41,7 @@ _PASSES_STATE = (nodes.Field, nodes.Update, nodes.Call, nodes.Let, nodes.If, nod
 
 
 def _is_environment(at: Location | None) -> bool:
-    return at is not None and at.file in (cluster.__file__, environment.__file__)
+    return at is not None and at.file in (cluster.__file__, system_cluster.__file__, environment.__file__)
 
 
 def _is_query(at: Location) -> bool:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, ClassVar, Generic
 
 from checker.lang.cluster import Cluster
+from checker.lang.consistency import MONITOR_METHODS
 from checker.lang.model import action, one_of
 from checker.lang.protocol import C, CancelTimer, H, M, N, R, Reply, S, Send, SetTimer, Step, T
 from checker.lang.values import Map
@@ -213,3 +214,28 @@ class PendingNetwork(SentNetwork[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R,
 def always_may_fire(self: Any, w: Any, node: Any, timer: Any) -> bool:
     """Replaces a `may_fire` that reads an abstract field."""
     return True
+
+
+def _allow(self: Any, w: Any) -> bool:
+    return True
+
+
+def _deny(self: Any, w: Any) -> bool:
+    return False
+
+
+def _keep(self: Any, w: Any) -> Any:
+    return w
+
+
+UNRECORDED: dict[str, Any] = {
+    **{name: getattr(Cluster, name) for name in MONITOR_METHODS},
+    "_may_lose_disk": _allow,
+    "_count_disk_loss": _keep,
+    "_has_delayed_messages": _deny,
+    "_age_messages": _keep,
+}
+"""Replaces the methods of a model of node classes that need the extra fields of a `SystemWorld`.
+
+Each replacement only adds steps: request ids may repeat, any crash may empty a disk, and messages take any time.
+"""

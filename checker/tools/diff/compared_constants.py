@@ -77,10 +77,7 @@ def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:
     def is_narrower(name: str) -> bool:
         if name not in assumptions:
             return name in sizes and after[name] < before[name]
-        mark = assumptions[name]
-        if isinstance(mark.value, bool):
-            return not mark.is_relaxed(after[name])
-        return bool(after[name] > before[name] if mark.falls else after[name] < before[name])
+        return not assumptions[name].is_weaker(after[name], before[name])
 
     return list(dict.fromkeys([*filter(is_narrower, after), *_fewer_faults(old, new)]))
 

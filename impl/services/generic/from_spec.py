@@ -12,6 +12,7 @@ from attrs import evolve, frozen
 
 from checker.lang import Start
 from checker.lang.errors import CallError, QuorateError
+from checker.lang.node_handlers import parts_of
 from checker.library.discovery import file_and_name, is_path
 from checker.library.node_specs import (
     find_local_files,
@@ -22,6 +23,7 @@ from impl.cluster import settings
 from impl.cluster.node_config import identity_of
 from impl.cluster.schema_guard import check_database
 from impl.cluster.settings import Settings, SpecSettings, Timing
+from impl.countdowns import DEFAULT_TICK_S
 from impl.node import Batch, Step
 from impl.services.assembly import Assembly, NodeConfig
 from impl.services.generic.node import CheckedNode
@@ -70,8 +72,16 @@ class Plan:
                 target.parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(source, target)
             name = f"{FOLDER}/{file.name}:{type(self.assembly.node.protocol).__name__}"
-        timers = {timer_name(timer): delay for timer, delay in self.assembly.delays.items()}
-        settings.write(folder, evolve(cluster, spec=SpecSettings(name, self.constants), timers=timers))
+        timed = {
+            name
+            for part in parts_of(type(self.assembly.node.protocol))
+            for name in part.code.__quorate_countdowns__
+        }
+        timers = {
+            timer_name(timer): delay for timer, delay in self.assembly.delays.items() if timer not in timed
+        }
+        spec, tick = SpecSettings(name, self.constants), DEFAULT_TICK_S if timed else None
+        settings.write(folder, evolve(cluster, spec=spec, timers=timers, tick=tick))
         for me, state in seeds.items():
             self._store(folder, me, state)
 

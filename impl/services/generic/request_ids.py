@@ -58,10 +58,14 @@ class RequestIds:
 
     def assign(self, command: Any) -> Any:
         """Return a command with a new id. One that a client has chosen might have been used before."""
-        if type(command) not in self._fields:
-            return command
-        fields = {name: getattr(command, name) for name in field_names(type(command))}
-        return build(type(command), fields | {self._fields[type(command)]: new_id()})
+        return self.with_id(command, new_id())
+
+    def with_id(self, value: Any, number: int) -> Any:
+        """Return a command or a reply with another id, if it has one."""
+        if type(value) not in self._fields:
+            return value
+        fields = {name: getattr(value, name) for name in field_names(type(value))}
+        return build(type(value), fields | {self._fields[type(value)]: number})
 
     def complete_json(self, data: Any) -> Any:
         """Return the JSON of a command with a placeholder for its id. A member of a union is wrapped in its name."""

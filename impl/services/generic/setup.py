@@ -11,8 +11,11 @@ from starlette.routing import Route
 from checker.lang import NodeProtocol
 from checker.lang.errors import CallError, suggestion
 from checker.lang.hints import type_arguments
+from checker.lang.node_class import list_periods
+from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import N
 from impl.codec import Codec, Conversion, Names
+from impl.countdowns import Countdowns
 from impl.host import Host
 from impl.http.application import application
 from impl.monitoring.metrics import STARTS, Vitals
@@ -66,6 +69,8 @@ def assemble_protocol(
     types = build_types(protocol, config, conversions or {})
     schema = types.schema()
     node = CheckedNode(types, config.member(_find_node_sort(protocol)), config.log, reads_back=reads_back)
+    if node.countdowns and config.tick is not None:
+        node.countdowns = Countdowns(config.tick)
     if ids := RequestIds(types):
         id_of = ids.id_of
     service = service_class(types, keyed=keyed, id_of=id_of)
@@ -83,7 +88,12 @@ def assemble_protocol(
             lambda: vitals(gateway) if host.metrics.turns else Vitals(STARTS),
         )
 
-    chosen = choose_delays(types, delays or {}, config.timers)
+    declared = {
+        name: seconds
+        for part in parts_of(type(protocol))
+        for name, seconds in list_periods(part.code).items()
+    }
+    chosen = choose_delays(types, {**declared, **(delays or {})}, config.timers)
     return Assembly(node, service, types.codec, types.nodes, chosen, app, schema=schema)
 
 
@@ -123,7 +133,7 @@ def timer_name(timer: Any) -> str:
 
 
 def choose_delays(types: Types, preset: Delays, configured: Mapping[str, tuple[float, float]]) -> Delays:
-    """Return each timer's timeout range: from `cluster.toml`, else from the service, else a default."""
+    """Return each timer's timeout range: from `cluster.toml`, else from the service or the spec, else a default."""
     timers = {
         timer_name(timer): timer for timer in ([] if types.timer is Never else types.values(types.timer))
     }

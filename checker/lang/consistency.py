@@ -1,0 +1,293 @@
+"""Consistency models, declared in the body of a model of node classes: `atomic = Linearizable(Register)`.
+
+Each becomes an invariant of the recorded operations (`checker.lang.operations`), with the name that it is assigned to.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import itertools
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from copy import deepcopy
+from inspect import isfunction
+from textwrap import indent
+from typing import Any, ClassVar, Never
+
+import attrs
+
+from checker.lang import operations, records, source
+from checker.lang.cluster import Cluster
+from checker.lang.errors import Location, SpecError
+from checker.lang.goals import find_id_field
+from checker.lang.hints import members, readable_hints, type_arguments
+from checker.lang.introspection import is_record_class, own_annotations, set_annotations, signature
+from checker.lang.model import always, final, sometimes
+from checker.lang.node_class import as_default
+from checker.lang.protocol import C, R
+
+DECLARED = "__quorate_consistency__"
+"""The attribute of a generated invariant that holds its declaration."""
+
+DEFAULT_REQUESTS = 3
+"""The number of requests unless the model sets it. A write and two reads are the least that show a stale read."""
+
+MONITOR_METHODS = ("_has_new_id", "_with_request", "_with_reply")
+"""The methods of `Cluster` that a monitor overrides."""
+
+
+class Consistency:
+    """A consistency model, with the class that says what each request returns if they run one at a time."""
+
+    title: ClassVar[str]
+    test: ClassVar[str]
+    max_simulated: ClassVar[int] = 9
+    """Maximum number of requests in a simulated run."""
+
+    def __init__(self, sequential: type[Any]) -> None:
+        if not (isinstance(sequential, type) and is_record_class(sequential)):
+            what = f"`{type(self).__name__}` is given {sequential!r}, which is not a class of the spec"
+            raise SpecError(
+                "model/consistency", what, instead=f"Write {type(self).__name__}(Register), with a class."
+            )
+        self.method = _find_method(sequential)
+        hint = readable_hints(getattr(sequential, self.method)).get("return")
+        classes = () if hint is None else members(hint)
+        self.replies: tuple[type[Any], ...] = (
+            classes if all(isinstance(each, type) for each in classes) else ()
+        )
+        """The classes of its replies; empty if it does not say."""
+        self.sequential = _as_record(sequential, self.method, self.replies)
+
+    def counts(self, reply: type[Any]) -> bool:
+        """False for a class of reply that the sequential class never gives, such as a refusal."""
+        return not self.replies or issubclass(reply, self.replies)
+
+    def orders(self, earlier: Any, later: Any) -> bool:
+        """True if an operation that returned before another began must also take effect before it."""
+        return bool(earlier.node == later.node)
+
+    def holds(self, history: operations.History) -> bool:
+        """True if the model allows a history."""
+        raise NotImplementedError
+
+
+class Linearizable(Consistency):
+    """Every request seems to take effect at one moment between its arrival and its reply."""
+
+    title, test = "linearizable", "has_total_order({}, True)"
+
+    def orders(self, earlier: Any, later: Any) -> bool:
+        """See `Consistency`."""
+        return True
+
+    def holds(self, history: operations.History) -> bool:
+        """See `Consistency`."""
+        return operations.has_total_order(history, self.sequential(), True)
+
+
+class Sequential(Consistency):
+    """All requests seem to take effect in one order, which keeps that of the requests at each node."""
+
+    title, test = "sequentially consistent", "has_total_order({}, False)"
+
+    def holds(self, history: operations.History) -> bool:
+        """See `Consistency`."""
+        return operations.has_total_order(history, self.sequential(), False)
+
+
+class Causal(Consistency):
+    """Every request sees the earlier ones at its node, and all that the requests which it sees have seen."""
+
+    title, test, max_simulated = "causally consistent", "has_causal_order({})", 5
+
+    def holds(self, history: operations.History) -> bool:
+        """See `Consistency`."""
+        return operations.has_causal_order(history, self.sequential())
+
+
+def list_consistency_models(cls: type[Any]) -> dict[str, Consistency]:
+    """Return the consistency models that a model declares, by name."""
+    values = {name: value for owner in reversed(cls.__mro__) for name, value in vars(owner).items()}
+    declared = {name: getattr(value, DECLARED, None) for name, value in values.items() if isfunction(value)}
+    return {name: value for name, value in declared.items() if value is not None}
+
+
+def _refuse(cls: type[Any], what: str, instead: str) -> SpecError:
+    return SpecError("model/consistency", what, instead=instead, at=source.at_class(cls))
+
+
+def _find_method(cls: type[Any]) -> str:
+    public = [name for name in dir(cls) if not name.startswith("_") and isfunction(getattr(cls, name))]
+    names = ["apply"] if "apply" in public else public
+    if len(names) != 1 or len(signature(getattr(cls, names[0])).parameters) != 2:
+        instead = "Write def apply(self, request), which changes the fields and returns the reply."
+        raise _refuse(cls, f"`{cls.__name__}` has no single method that takes a request", instead)
+    return names[0]
+
+
+_SEQUENTIAL = """\
+class Object(Base):
+    def _take(self, request):
+        after = deepcopy(self)
+        reply = after.{method}(request)
+        if {is_wrong}:
+            raise TypeError("`{method}` returns a class that its annotation lacks")
+        return after, reply
+"""
+
+
+def _as_record(cls: type[Any], method: str, replies: Sequence[type[Any]]) -> type[Any]:
+    """Return a subclass with `_take`, whose instances have their own fields and are equal if those are."""
+    classes = {f"Reply{index}": each for index, each in enumerate(replies)}
+    is_wrong = " and ".join(f"not isinstance(reply, {name})" for name in classes) or "False"
+    text = _SEQUENTIAL.format(method=method, is_wrong=is_wrong)
+    record: type[Any] = _execute(text, cls, source.at_function(getattr(cls, method)), Base=cls, **classes)[
+        "Object"
+    ]
+    record.__name__ = cls.__name__
+    if not (dataclasses.is_dataclass(cls) or attrs.has(cls)):
+        values = {name: value for base in reversed(cls.__mro__[:-1]) for name, value in vars(base).items()}
+        if "__init__" in values:
+            type.__setattr__(record, "__eq__", lambda self, other: vars(self) == vars(other))
+        else:
+            hints = {
+                name: hint for base in reversed(cls.__mro__) for name, hint in own_annotations(base).items()
+            }
+            fields = {
+                name: x for name, x in values.items() if not (name[:2] == "__" or hasattr(x, "__get__"))
+            }
+            for name, value in fields.items():
+                setattr(record, name, as_default(value))
+            set_annotations(record, {name: hints.get(name, type(value)) for name, value in fields.items()})
+            dataclasses.dataclass(record)
+    try:
+        record()
+    except TypeError as error:
+        raise _refuse(cls, f"`{cls.__name__}()` fails: {error}", "Give each field its first value.") from None
+    return record
+
+
+# -- the generated methods --
+
+_serial = itertools.count(1)
+
+
+def add_monitor(cls: type[Any]) -> None:
+    """Turn the declarations in the body of a model into invariants, and let it record operations if it has any."""
+    for name, declared in [(name, x) for name, x in vars(cls).items() if isinstance(x, Consistency)]:
+        text = _format_invariant(name, declared)
+        invariant = _define(cls, name, text, Object=declared.sequential)[name]
+        setattr(invariant, DECLARED, declared)
+        setattr(cls, name, invariant)
+    models = list_consistency_models(cls)
+    if not models:
+        for name in (*MONITOR_METHODS, *_PROPERTIES) if hasattr(cls, "_record_reply") else ():
+            setattr(cls, name, getattr(Cluster, name, None))
+        return
+    types = type_arguments(cls, Cluster)
+    requests, replies = (() if types[each] is Never else members(types[each]) for each in (C, R))
+    (name, first), *others = models.items()
+    counted = [reply for reply in replies if first.counts(reply)]
+    if not (requests and counted) or any(counted != [*filter(each.counts, replies)] for _, each in others):
+        what = f"the nodes of `{cls.__name__}` do not answer requests with the replies of `{first.sequential.__name__}`"
+        raise _refuse(
+            cls, what, f"Declare the same classes in `replies=` and as the result of `{first.method}`."
+        )
+    ids = {each: find_id_field(cls, each) for each in (*requests, *counted)}
+    if any(ids.values()) and (lacking := [each for each in ids if not ids[each]]):
+        what = f"`{lacking[0].__name__}` has no `RequestId`, although other requests or replies have one"
+        raise _refuse(cls, what, "Add a field id: RequestId[int].")
+    classes = {f"Class{index}": each for index, each in enumerate(ids)}
+    text = "\n".join(_format_monitor(classes, ids, counted))
+    for key, method in _define(cls, name, text, **classes, C=types[C]).items():
+        setattr(cls, key, method)
+    if not any("requests" in vars(base) for base in cls.__mro__[: cls.__mro__.index(Cluster)]):
+        cls.requests = DEFAULT_REQUESTS
+
+
+def _execute(text: str, owner: type[Any], at: Location | None, **values: Any) -> dict[str, Any]:
+    """Run generated definitions as if they were written at a place in the module of a class. Return its globals."""
+    helpers = (always, final, sometimes, deepcopy, records.evolve)
+    scope = {
+        **vars(operations),
+        **{each.__name__: each for each in helpers},
+        **values,
+        "__name__": owner.__module__,
+    }
+    file = f"<nodes consistency {next(_serial)}>"
+    source.register_generated(file, text, [at or source.at_class(owner)] * (text.count("\n") + 1))
+    exec(compile(text, file, "exec", dont_inherit=True), scope)  # noqa: S102 - names of fields and methods
+    return scope
+
+
+def _define(cls: type[Any], name: str, text: str, **values: Any) -> dict[str, Callable[..., Any]]:
+    """Return the methods of the generated class `Monitor`, which belongs to the declaration `name`."""
+    owner = next(base for base in cls.__mro__ if name in vars(base))
+    monitor = _execute(text, cls, source.at_field(owner, name), **values)["Monitor"]
+    return {key: value for key, value in vars(monitor).items() if isfunction(value)}
+
+
+def _format_invariant(name: str, declared: Consistency) -> str:
+    return f'''\
+class Monitor:
+    @always
+    def {name}(self, w):
+        """The replies are {declared.title} with respect to `{declared.sequential.__name__}`."""
+        return {declared.test.format("w.operations, Object()")}
+'''
+
+
+_PROPERTIES = ("two_requests_are_answered", "request_ids_are_used_up")
+
+_MONITOR = '''\
+def _with_request(self, w, node, command):
+    if w.requests >= self.requests:  # the record ends at the bound
+        return evolve(w, requests=w.requests + 1)
+    return evolve(w, requests=w.requests + 1, operations=self._record_request(w.operations, node, command))
+def _with_reply(self, w, node, value):
+    if w.requests > self.requests:
+        return w
+    return evolve(w, operations=self._record_reply(w.operations, node, value))
+def _has_new_id(self, w, command):
+    return self._is_new_request(w.operations, command)
+def _record_request(self, operations, node, command):
+    return record_request(operations, node, command)
+@sometimes
+def two_requests_are_answered(self, w):
+    """The consistency model has something to check."""
+    return sum(1 for operation in w.operations if operation.replies) >= 2
+def _record_reply(self, operations, node, value):
+    if not isinstance(value, {counted}):
+        return operations'''
+
+_WITHOUT_IDS = """\
+    return record_reply(operations, find_latest(operations, node), value)
+def _is_new_request(self, operations, command):
+    return True"""
+
+_WITH_IDS = '''\
+    for index, operation in enumerate(operations):
+        if identify(operation.request) == identify(value):
+            return record_reply(operations, index, value)
+    raise ValueError("a reply has an id that no request has had")
+def _is_new_request(self, operations, command):
+    return all(identify(operation.request) != identify(command) for operation in operations)
+@final
+def request_ids_are_used_up(self, w):
+    """Clients cannot make another request."""
+    return not any(self._is_new_request(w.operations, command) for command in self.every(C))'''
+
+
+def _format_monitor(
+    classes: Mapping[str, type[Any]], ids: Mapping[type[Any], str | None], counted: Sequence[type[Any]]
+) -> Iterator[str]:
+    methods = _MONITOR.format(counted=" | ".join(name for name, cls in classes.items() if cls in counted))
+    has_ids = any(ids.values())
+    yield from ("class Monitor:", indent(f"{methods}\n{_WITH_IDS if has_ids else _WITHOUT_IDS}", "    "))
+    if not has_ids:
+        return
+    yield "def identify(value):"
+    *others, last = sorted(classes, key=lambda name: -len(classes[name].__mro__))
+    for name in others:
+        yield f"    if isinstance(value, {name}):\n        return value.{ids[classes[name]]}"
+    yield f"    return value.{ids[classes[last]]}"
