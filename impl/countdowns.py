@@ -12,8 +12,10 @@ from collections.abc import Callable, Iterable, Iterator
 from math import inf
 from typing import Any
 
-from checker.lang import CancelTimer, SetTimer
+from checker.lang import CancelTimer, SetTimer, Timeout
 from checker.lang.node_class import list_countdowns
+from checker.lang.system_cluster import TimedCluster
+from impl.node import Batch, Effect, Input, Instance, Node
 
 DEFAULT_TICK_S = 0.5
 """The length of a tick unless `cluster.toml` has another."""
@@ -54,3 +56,42 @@ class Countdowns:
         """Return the time until a timer is due, or None if it is not counting down."""
         deadline = self._deadlines.get((instance, timer))
         return None if deadline is None else max(0.0, deadline - self.clock())
+
+
+class TimedNode(Node):
+    """A node that keeps the deadlines of its timers, if its protocol gives any a duration."""
+
+    def __init__(self, protocol: Any, me: Any, tick_s: float = DEFAULT_TICK_S) -> None:
+        super().__init__(protocol, me)
+        self.countdowns = Countdowns(tick_s) if isinstance(protocol, TimedCluster) else None
+
+    def handle(
+        self,
+        inputs: Iterable[Input],
+        timers_before: Callable[[Input], Iterable[Any]] = lambda input_: (),
+        batch: Batch | None = None,
+    ) -> Batch:
+        """See `Node`. The timeout of a timer that is counting down only wakes the node."""
+        if self.countdowns is None:
+            return super().handle(inputs, timers_before, batch)
+        batch = batch or Batch()
+        for input_ in inputs:
+            for instance, timer in self.countdowns.take_due():
+                self._step(batch, Input(instance, Timeout(timer)))
+            event = input_.event
+            if (
+                not isinstance(event, Timeout)
+                or self.countdowns.find_seconds_left(input_.instance, event.timer) is None
+            ):
+                super().handle([input_], timers_before, batch)
+        return batch
+
+    def _set_timers(self, instance: Instance, effects: Iterable[Effect]) -> None:
+        super()._set_timers(instance, effects)
+        if self.countdowns is not None:
+            self.countdowns.apply(instance, self.states[instance], effects)
+
+
+def find_countdowns(node: Node) -> Countdowns | None:
+    """Return the deadlines of a node, if it keeps any."""
+    return node.countdowns if isinstance(node, TimedNode) else None

@@ -21,6 +21,7 @@ from random import SystemRandom
 from typing import Any
 
 from checker.lang import CancelTimer, Receive, Send, SetTimer, Sort
+from impl.countdowns import find_countdowns
 from impl.gc_tuning import long_lived_objects
 from impl.monitoring.metrics import NodeMetrics
 from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
@@ -91,7 +92,13 @@ class Host:
         self._writer = ThreadPoolExecutor(1, thread_name_prefix="disk")  # one thread keeps writes in order
         self._loop = loop = asyncio.get_running_loop()
         self._timers = Timers(
-            delays, SystemRandom(), loop.time, loop.call_later, self._enqueue, idle_slowdown, node.countdowns
+            delays,
+            SystemRandom(),
+            loop.time,
+            loop.call_later,
+            self._enqueue,
+            idle_slowdown,
+            find_countdowns(node),
         )
         self._heartbeat = heartbeat
         _, self._heartbeat_interval = delays.get(heartbeat, (0, 0))

@@ -22,8 +22,6 @@ from attrs import Factory, define, frozen
 
 from checker.lang import CancelTimer, NodeProtocol, Receive, Reply, Request, Send, SetTimer, Start, Timeout
 from checker.lang.node_steps import isolate
-from checker.lang.system_cluster import TimedCluster
-from impl.countdowns import Countdowns
 
 Instance = str
 """Identifies one execution of the protocol, such as a transaction. A protocol that runs once uses ``""``."""
@@ -91,8 +89,6 @@ class Node:
         self._started: set[Instance] = set()  # since this node has started
         self.timers: set[tuple[Instance, Any]] = set()  # those that are set
         self._timer_versions: Counter[tuple[Instance, Any]] = Counter()
-        self.countdowns = Countdowns() if isinstance(protocol, TimedCluster) else None
-        """The deadlines of the timers that have durations."""
 
     def handle(
         self,
@@ -107,10 +103,6 @@ class Node:
         """
         batch = batch or Batch()
         for input_ in inputs:
-            for instance, timer in self.countdowns.take_due() if self.countdowns else ():
-                self._step(batch, Input(instance, Timeout(timer)))
-            if self._is_early(input_):
-                continue
             if input_.instance in self.over:
                 if isinstance(input_.event, Request):
                     batch.refused.append(input_)
@@ -124,12 +116,6 @@ class Node:
                 self._step(batch, Input(input_.instance, Timeout(timer)))
             self._step(batch, input_)
         return batch
-
-    def _is_early(self, input_: Input) -> bool:
-        """True for the timeout of a timer that is counting down. Such an input only wakes the node."""
-        if self.countdowns is None or not isinstance(input_.event, Timeout):
-            return False
-        return self.countdowns.find_seconds_left(input_.instance, input_.event.timer) is not None
 
     def forget(self, instances: Collection[Instance]) -> None:
         """Free the memory of finished instances."""
@@ -156,8 +142,6 @@ class Node:
         after, effects = step
         self.states[instance] = after
         self._set_timers(instance, effects)
-        if self.countdowns:
-            self.countdowns.apply(instance, after, effects)
         batch.steps.append(Step(instance, event, input_.caller, before, after, effects))
 
     def _apply(self, state: Any, event: Event) -> Any:

@@ -46,7 +46,7 @@ ALLOWED = {
     "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "checker.library.discovery", "checker.library.node_specs",
              "attrs", "cattrs", "cryptography", "httptools", "httpx", "msgpack",
              "prometheus_client", "psutil", "starlette", "structlog", "tomli_w", "uvicorn", "uvloop"},
-    "impl.node": {"checker.lang", "impl.countdowns", "attrs"},
+    "impl.node": {"checker.lang", "attrs"},
 }  # fmt: skip
 """Each package or module, and what it may import beside itself and the standard library."""
 

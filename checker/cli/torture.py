@@ -116,7 +116,7 @@ def command(
         problems[1] = NONE_COMPLETED
     elif model:
         problems |= _check_history(run.history, model, folder, params["seconds"], is_store=is_store)
-    declared = _check_declared(run.history, folder, params["seconds"]) if completed else []
+    declared = _check_declared(run.history, folder, params["seconds"]) if completed and not model else []
     for verdict, code in declared:
         click.echo(verdict, file=reports())
         if code:

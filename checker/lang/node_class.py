@@ -280,7 +280,9 @@ def _is_generated(method: Any) -> bool:
 
 def list_countdowns(node: Any) -> dict[str, int]:
     """Return the ticks that are left of each timer that a node has set with a duration."""
-    fields = getattr(python_class(type(node)), _COUNTDOWNS, {}).items()
+    fields = getattr(
+        node if isinstance(node, BaseNode) else python_class(type(node)), _COUNTDOWNS, {}
+    ).items()
     return {timer: ticks for timer, field in fields if (ticks := getattr(node, field)) is not None}
 
 

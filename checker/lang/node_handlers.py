@@ -480,11 +480,13 @@ def boots(self, {parameters}, lost: {lost} = subset_of(_first_sends_given)) -> W
     return self._start_all(self._boot_all({arguments}), lost) if self._is_choice({arguments}) else None
 '''
 
-_TIME = '''\
+TIME_LEMMA = "timers_fire_in_time"
+
+_TIME = f'''\
 def _is_due(self, node, timer):
     return not self._is_early(node, timer)
 @lemma
-def timers_fire_in_time(self, w):
+def {TIME_LEMMA}(self, w):
     """No timer is later than `drift` allows."""
     return not any(self._is_too_late(node) for node in w.nodes.values())
 '''

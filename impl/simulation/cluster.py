@@ -16,6 +16,7 @@ from attrs import frozen
 from checker.lang import Receive, Send
 from checker.lang.errors import SpecError
 from impl.cluster.identity import Introduction
+from impl.countdowns import find_countdowns
 from impl.node import Batch, Changes, Input, Node, Service, Step, run
 from impl.simulation.faults import Crash, Fault, Faults, LostDisk, Partition, Pause
 from impl.simulation.lost_disks import SimulatedGuard
@@ -171,7 +172,7 @@ class Host:
         self.up = True
         self._inbox: list[Input] = []
         self._early = []
-        if countdowns := self.parts.node.countdowns:
+        if countdowns := find_countdowns(self.parts.node):
             countdowns.clock = self.clock
         self._timers = Timers(
             self.cluster.delays,

@@ -18,8 +18,8 @@ from checker.lang import Between, NodeProtocol, Request
 from checker.lang.hints import all_type_arguments, field_hints
 from checker.lang.protocol import C, N, T
 from checker.lang.values import order
-from impl.countdowns import Countdowns
-from impl.node import Input, Node, Service
+from impl.countdowns import TimedNode
+from impl.node import Input, Service
 from impl.services.generic.types import Types
 from impl.simulation.cluster import Cluster, Parts
 from impl.storage.archive import Archive
@@ -106,9 +106,7 @@ class ProtocolSubject:
     def parts(self, me: Any) -> Parts:
         """Build a node without a service."""
         archive = Archive(self.protocol, me, self._codec, whole=True)
-        node = Node(self.protocol, me)
-        if node.countdowns:
-            node.countdowns = Countdowns(TICK_S)
+        node = TimedNode(self.protocol, me, TICK_S)
         if me in self._seeds:
             node.states[""] = self._seeds[me]  # until the disk has a later state
         return Parts(node, Service(), archive)

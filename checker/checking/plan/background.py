@@ -235,9 +235,7 @@ class Background:
                 if connection.poll():  # before the parent has asked, nothing would empty the pipe
                     connection.send(progress)
 
-            check = evolve(
-                self.check, options=evolve(self.check.options, stopped=watching, progress=report)
-            )
+            check = evolve(self.check, options=evolve(self.check.options, stopped=watching, progress=report))
             outcome = watching.run(lambda: job.stage(check, *job.arguments))
             if job.has_finding is not None and is_finding is not None:
                 job.has_finding[0] = is_finding(outcome)

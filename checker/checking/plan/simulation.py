@@ -47,6 +47,7 @@ from checker.lang.goals import Goal
 from checker.lang.guesses import guesses_for
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, TooManyValues, constants_of, listing_at_most
+from checker.lang.node_handlers import TIME_LEMMA
 from checker.lang.wrappers import as_written
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.result.larger import Sample, WithLarger
@@ -330,7 +331,9 @@ class Simulation:
         return finding
 
     def _is_claimed(self, lemma: Property) -> bool:
-        """False for a lemma that a layer with other states or messages has merely inherited."""
+        """False for a lemma that a layer with other states or messages has merely inherited, or that always holds."""
+        if lemma.name == TIME_LEMMA:
+            return False
         cls, function = type(self._model), as_written(lemma.function)
         owners = (
             x

@@ -215,7 +215,7 @@ class InPlaceNodes:
         if list_overdue(self, self._model):
             return False
         self.calls += 1
-        self._states = [*map(self._model._tick, self._states)]
+        self._states = [*map(_lower_countdowns, self._states)]
         self._steps.append((TICK,))
         return True
 
@@ -497,6 +497,16 @@ class InPlaceNodes:
             if unmatched[packet]:
                 unmatched[packet] -= 1
                 self._post(self._positions[packet.sender], packet.to, packet.message)
+
+
+def _lower_countdowns(state: Any) -> Any:
+    """Do what the model's `_tick` does, without a call of the constructor."""
+    after, fields = object.__new__(type(state)), state.__dict__
+    lowered = {
+        name: fields[name] - 1 for name in state.__quorate_countdowns__.values() if fields[name] is not None
+    }
+    after.__dict__ = fields | lowered
+    return after
 
 
 @lru_cache(maxsize=1024)

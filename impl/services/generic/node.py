@@ -15,8 +15,9 @@ from attrs import frozen
 from checker.lang import NodeProtocol, Start
 from checker.lang.errors import CallError
 from impl.codec import Malformed
+from impl.countdowns import DEFAULT_TICK_S, TimedNode
 from impl.monitoring.logs import Log, RepeatFilter
-from impl.node import Batch, Event, Input, Node
+from impl.node import Batch, Event, Input
 from impl.services.generic.notation import format_value
 from impl.services.generic.types import Types
 from impl.storage.patches import diff
@@ -36,11 +37,13 @@ class StepError(Exception):
     """A handler raised an exception, or returned something that its types do not allow."""
 
 
-class CheckedNode(Node):
+class CheckedNode(TimedNode):
     """A node that drops and logs the steps that fail."""
 
-    def __init__(self, types: Types, me: Any, log: Log, *, reads_back: bool = True) -> None:
-        super().__init__(types.protocol, me)
+    def __init__(
+        self, types: Types, me: Any, log: Log, *, reads_back: bool = True, tick_s: float = DEFAULT_TICK_S
+    ) -> None:
+        super().__init__(types.protocol, me, tick_s)
         self.failures = 0
         self._types = types
         self._fields = types.fields(types.state_of(me))

@@ -15,7 +15,7 @@ from checker.lang.node_class import list_periods
 from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import N
 from impl.codec import Codec, Conversion, Names
-from impl.countdowns import Countdowns
+from impl.countdowns import DEFAULT_TICK_S
 from impl.host import Host
 from impl.http.application import application
 from impl.monitoring.metrics import STARTS, Vitals
@@ -68,9 +68,13 @@ def assemble_protocol(
     """
     types = build_types(protocol, config, conversions or {})
     schema = types.schema()
-    node = CheckedNode(types, config.member(_find_node_sort(protocol)), config.log, reads_back=reads_back)
-    if node.countdowns and config.tick is not None:
-        node.countdowns = Countdowns(config.tick)
+    node = CheckedNode(
+        types,
+        config.member(_find_node_sort(protocol)),
+        config.log,
+        reads_back=reads_back,
+        tick_s=config.tick or DEFAULT_TICK_S,
+    )
     if ids := RequestIds(types):
         id_of = ids.id_of
     service = service_class(types, keyed=keyed, id_of=id_of)

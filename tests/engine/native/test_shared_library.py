@@ -198,7 +198,7 @@ def test_a_member_of_a_domain_must_have_the_type_of_the_instance(shared):
 
 
 def test_a_default_check_of_a_first_draft_compiles_one_library_for_its_rechecks(shared):
-    assert check(Appending()).holds
+    assert check(Appending(), larger_bounds=True).holds
     assert len(shared) > 1
     assert len(set(shared)) == 1
     assert None not in shared
