@@ -18,7 +18,7 @@ from checker.checking.caveats import flag_unexpected_pass, lint_warnings, proof_
 from checker.checking.lowered_only import require_lowered
 from checker.checking.python_search import search_by_python
 from checker.checking.random_behaviours import RandomBehaviours
-from checker.checking.selection import only_safety, select
+from checker.checking.selection import only_safety, select, skip_consistency_models
 from checker.checking.task import Task
 from checker.checking.task import checks_of as checks_of  # re-exported for backward compatibility
 from checker.checking.whole_check import check_with_recheck
@@ -252,6 +252,8 @@ def prove(
 
     _validate_proof_arguments(method, depth, seed, timeout_s, query_timeout_s)
     began = time.monotonic()  # widening a guessed type counts towards the timeout
+    name = name or identify(type(model))
+    model, skipped = skip_consistency_models(model, properties)
 
     @restart_if_outgrown
     def attempt() -> Result:
@@ -292,7 +294,9 @@ def prove(
         else:
             result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
         lints = (*lints, *proof_warnings(declaration, result))
-        result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
+        result = search_beyond_proof(
+            request, session, _add_caveats(result, selection.notes, (*lints, *skipped))
+        )
         result = withdraw_if_sampled(declaration, result, any_size=any_size)
         if recheck:
             result = _add_caveats(result, (), tuple(warn_of_gaps_in_recheck(result)))

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 from attrs import evolve, frozen
 
 from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import FAIRNESS, STEPS, Declaration, Property, Refinement, Temporal
 from checker.frontend.lowering.lowered import lowering_of
+from checker.lang.consistency import list_consistency_models, without_consistency_models
 from checker.lang.errors import CallError, suggestion
 from checker.lang.former_names import declared_names
-from checker.result.diagnostics import Diagnostic, NoteCode
+from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 
 
 @frozen
@@ -155,3 +157,15 @@ def without_temporal(chosen: Selection, names: Sequence[str] | None) -> Selectio
 
 def _titles(properties: Sequence[Temporal]) -> str:
     return ", ".join(f"`{prop.name}`" for prop in properties)
+
+
+def skip_consistency_models(model: Any, names: Sequence[str] | None) -> tuple[Any, tuple[Diagnostic, ...]]:
+    """Return a model for a proof, and a note if it lacks something. Raises CallError if that was selected by name."""
+    if not (declared := list_consistency_models(type(model))):
+        return model, ()
+    text = f"a proof skips {', '.join(f'`{name}`' for name in declared)}: only `quorate check` decides a consistency model."
+    if not declared.keys().isdisjoint(names or ()):
+        raise CallError(
+            "call/temporal", text.removesuffix("."), instead="Use `quorate check`, or name other properties."
+        )
+    return without_consistency_models(model), (Diagnostic(WarningCode.CLAIM_NOT_PROVED, text),)

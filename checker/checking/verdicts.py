@@ -257,7 +257,10 @@ class _VerdictBuilder:
         if prop.kind == "step":
             why = explain_step(self.declaration, prop, violation.behaviour)
         elif (model := list_consistency_models(type(self.declaration.model)).get(prop.name)) is not None:
-            why = explain_operations(self.declaration, model, violation.behaviour[-1].state)
+            history = self.declaration.thaw(violation.behaviour[-1].state).operations
+            why = self.declaration.guard.call(
+                explain_operations, type(self.declaration.model), model, history
+            )
         else:
             why = explain_false(self.declaration, prop, violation.behaviour)
         trace = evolve(trace, decisive=decisive_step(self.declaration, violation.behaviour, prop.name))

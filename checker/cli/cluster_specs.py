@@ -84,7 +84,7 @@ def format_violation(check: InvariantCheck) -> str:
     for me, event, before, after in check.trace[-SHOWN_STEPS:]:
         changes = (f"{name} = {format_value(value)}" for name, value in diff_fields(before, after).items())
         lines += [f"  {me} {_format_event(event):.200}", f"      {'; '.join(changes):.300}"]
-    return "\n".join(map(escape, lines))
+    return "\n".join(map(escape, (*lines, *check.why)))
 
 
 def _format_event(event: Any) -> str:

@@ -113,19 +113,12 @@ def _check_invariants(cluster: _Journals, order: Any) -> tuple[str, str | None, 
     Returns the report, the name of a violated invariant, and whether the check reached a verdict.
     """
     from checker.cli.cluster_specs import format_violation
-    from checker.lang.system_cluster import TimedCluster
     from checker.library.node_specs import list_assumptions
     from checker.tools.validate.worlds import check_invariants, first_world, invariants_of, with_faults
 
     model = cluster.parts.node.protocol
     if not (invariants := invariants_of(model)):
         return "the spec has no invariants", None, True
-    if isinstance(model, TimedCluster):
-        return (
-            "invariants were not checked, since journals do not show which steps happen at one time",
-            None,
-            False,
-        )
     if len(cluster.logs) < len(cluster.parts.names) or not order:
         return "invariants were not checked, which needs steps from the journals of all nodes", None, False
     check = check_invariants(
@@ -135,6 +128,8 @@ def _check_invariants(cluster: _Journals, order: Any) -> tuple[str, str | None, 
         notes = [f"note: the model assumes that {each}" for each in list_assumptions(model)]
         return "\n".join([format_violation(check), *notes]), check.violated, True
     names, states = ", ".join(invariants), f"{check.states:,} global states"
+    if check.stopped and not check.states:
+        return f"invariants were not checked: {escape(check.stopped)}", None, False
     if check.stopped:
         return f"invariants were checked only in the first {states}: {escape(check.stopped)}", None, False
     return f"{names} held in {states}", None, True

@@ -176,10 +176,11 @@ def _check_declared(history: list[dict[str, Any]], folder: Path, run_s: float) -
     from checker.tools.history.declared import check_declared
     from impl.torture.workloads import ProtocolWorkload
 
-    spec = load_spec(folder)
-    if spec is None or not (models := [*list_consistency_models(spec).values()]):
+    if load_spec(folder) is None:
         return []
-    workload, invoked, operations = ProtocolWorkload(folder), {}, []
+    workload, invoked, operations = ProtocolWorkload(folder), {}, list[Operation]()
+    if not (models := [*list_consistency_models(type(workload.protocol)).values()]):
+        return []
     for event in history:
         if event["type"] == "invoke":
             invoked[event["process"]] = event["time"]

@@ -19,7 +19,7 @@ from checker.lang.model import Model
 from checker.lang.plain import is_plain
 from checker.lang.records import is_frozen
 from checker.lang.resolve import Resolver
-from checker.lang.system_cluster import SystemCluster
+from checker.lang.system_cluster import SystemCluster, TimedCluster, list_own_classes
 from checker.lang.types import Fault, FiniteType, IntType
 
 M = TypeVar("M", bound=Model[Any])
@@ -104,14 +104,8 @@ def constants_in(
             value = freeze(kind, value)
             default = default if constant_fault(kind, default) else freeze(kind, default)
         constants.append(Constant(name, kind, value, default))
-    if constants and issubclass(cls, SystemCluster) and values["disk_losses"] > values["crashes"]:
-        raise CallError(
-            "constant/outside-type",
-            f"disk_losses = {values['disk_losses']} is more than crashes = {values['crashes']}",
-            why="A node loses its disk while it is down, so each loss needs a crash.",
-            instead=f"Set crashes to at least {values['disk_losses']}.",
-            at=source.at_field(cls, "disk_losses"),
-        )
+    if constants and issubclass(cls, SystemCluster):
+        _check_faults(cls, values)
     return tuple(constants)
 
 
@@ -124,3 +118,27 @@ def describe(kind: FiniteType) -> str:
             return "integers"
         case _:
             return freezing.describe(kind) if is_plain(kind) else str(kind)
+
+
+def _check_faults(cls: type[Any], values: Mapping[str, Any]) -> None:
+    """A model of node classes may declare these constants again, without their bounds."""
+    problems = [
+        (name, f"{name} = {values[name]!r} is not a number from 0 on", "Choose 0 or more.")
+        for name in ("disk_losses", *(("drift", "max_delay") if issubclass(cls, TimedCluster) else ()))
+        if not (
+            (type(values[name]) is int and values[name] >= 0) or (name, values[name]) == ("max_delay", None)
+        )
+    ]
+    if not problems and (losses := values["disk_losses"]) > max(0, values["crashes"]):
+        what = f"disk_losses = {losses} is more than crashes = {values['crashes']}"
+        problems = [
+            (
+                "disk_losses",
+                what,
+                f"A node loses its disk while it is down, so set crashes to at least {losses}.",
+            )
+        ]
+    for name, what, instead in problems:
+        is_own = any(name in vars(owner) for owner in list_own_classes(cls))
+        at = (source.at_field(cls, name) if is_own else None) or source.at_class(cls)
+        raise CallError("constant/outside-type", what, instead=instead, at=at)

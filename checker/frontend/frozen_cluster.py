@@ -132,7 +132,7 @@ class FrozenCluster:
     def speed_up(self, adapted: Function, *, is_domain: bool) -> Function:
         """Return an equivalent of the adapter's wrapper for an action, or for the domain of a parameter."""
         function = as_written(adapted)
-        if list_environment_methods(type(self._model)).get(getattr(function, "__name__", "")) is not function:
+        if function not in list_environment_methods(type(self._model)).values():
             return adapted
 
         @wraps(adapted)

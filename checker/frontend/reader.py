@@ -61,6 +61,7 @@ from checker.lang.model import Model, Role, constants_of
 from checker.lang.plain import field_names, is_guessed, is_mutable, is_plain, python_class
 from checker.lang.records import is_frozen
 from checker.lang.resolve import Resolver
+from checker.lang.system_cluster import TimedCluster
 from checker.lang.temporal import Strength
 from checker.lang.types import NOTHING, FiniteType, RecordType
 from checker.lang.wrappers import as_written
@@ -594,7 +595,7 @@ def _adapt(declaration: Declaration, adapter: Adapter) -> Declaration:
                     for p in action.parameters
                 ),
             )
-            if hasattr(Cluster, action.name)
+            if hasattr(TimedCluster, action.name)
             else action
             for action in actions
         )

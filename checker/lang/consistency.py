@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from inspect import isfunction
@@ -23,6 +24,7 @@ from checker.lang.hints import members, readable_hints, type_arguments
 from checker.lang.introspection import is_record_class, own_annotations, set_annotations, signature
 from checker.lang.model import always, final, sometimes
 from checker.lang.node_class import as_default
+from checker.lang.plain import is_mutable_value
 from checker.lang.protocol import C, R
 
 DECLARED = "__quorate_consistency__"
@@ -30,9 +32,6 @@ DECLARED = "__quorate_consistency__"
 
 DEFAULT_REQUESTS = 3
 """The number of requests unless the model sets it. A write and two reads are the least that show a stale read."""
-
-MONITOR_METHODS = ("_has_new_id", "_with_request", "_with_reply")
-"""The methods of `Cluster` that a monitor overrides."""
 
 
 class Consistency:
@@ -44,7 +43,7 @@ class Consistency:
     """Maximum number of requests in a simulated run."""
 
     def __init__(self, sequential: type[Any]) -> None:
-        if not (isinstance(sequential, type) and is_record_class(sequential)):
+        if not is_record_class(sequential):
             what = f"`{type(self).__name__}` is given {sequential!r}, which is not a class of the spec"
             raise SpecError(
                 "model/consistency", what, instead=f"Write {type(self).__name__}(Register), with a class."
@@ -145,21 +144,8 @@ def _as_record(cls: type[Any], method: str, replies: Sequence[type[Any]]) -> typ
         "Object"
     ]
     record.__name__ = cls.__name__
-    if not (dataclasses.is_dataclass(cls) or attrs.has(cls)):
-        values = {name: value for base in reversed(cls.__mro__[:-1]) for name, value in vars(base).items()}
-        if "__init__" in values:
-            type.__setattr__(record, "__eq__", lambda self, other: vars(self) == vars(other))
-        else:
-            hints = {
-                name: hint for base in reversed(cls.__mro__) for name, hint in own_annotations(base).items()
-            }
-            fields = {
-                name: x for name, x in values.items() if not (name[:2] == "__" or hasattr(x, "__get__"))
-            }
-            for name, value in fields.items():
-                setattr(record, name, as_default(value))
-            set_annotations(record, {name: hints.get(name, type(value)) for name, value in fields.items()})
-            dataclasses.dataclass(record)
+    if not attrs.has(cls):
+        _declare_fields(record, cls)
     try:
         record()
     except TypeError as error:
@@ -167,22 +153,70 @@ def _as_record(cls: type[Any], method: str, replies: Sequence[type[Any]]) -> typ
     return record
 
 
+def _declare_fields(record: type[Any], cls: type[Any]) -> None:
+    """Make fields of the class attributes. Two states may merge only if every attribute is equal."""
+    values = {name: value for base in reversed(cls.__mro__[:-1]) for name, value in vars(base).items()}
+    known = (
+        {each.name: each.compare for each in dataclasses.fields(cls)} if dataclasses.is_dataclass(cls) else {}
+    )
+    fields = {
+        name: x
+        for name, x in values.items()
+        if not (name[:2] == "__" or hasattr(x, "__get__") or name in known)
+    }
+    if "__init__" in values and not known:
+        for name in (name for name, value in fields.items() if is_mutable_value(value)):
+            raise _refuse(
+                cls, f"all instances of `{cls.__name__}` would share `{name}`", "Assign it in `__init__`."
+            )
+    else:
+        hints = {name: hint for base in reversed(cls.__mro__) for name, hint in own_annotations(base).items()}
+        for name, value in fields.items():
+            setattr(record, name, as_default(value))
+        set_annotations(record, {name: hints.get(name, type(value)) for name, value in fields.items()})
+        dataclasses.dataclass(record)
+        assigned = {
+            name for method in values.values() if isfunction(method) for name in source.list_assigned(method)
+        }
+        if assigned <= {*fields, *known} and all(known.values()):
+            return
+    type.__setattr__(record, "__eq__", lambda self, other: vars(self) == vars(other))
+
+
+def without_consistency_models(model: Any) -> Any:
+    """Return a model that records no operations."""
+    cls = type(model)
+    members = {"__module__": cls.__module__, "__qualname__": cls.__qualname__, "__doc__": cls.__doc__}
+    bare = records.frozen(type(cls.__name__, (cls,), members | dict.fromkeys(list_consistency_models(cls))))
+    return bare(**{field.alias: getattr(model, field.name) for field in attrs.fields(cls) if field.init})
+
+
 # -- the generated methods --
 
 _serial = itertools.count(1)
+_GENERATED, _REMOVED = "__quorate_monitor__", "__quorate_unanswered__"
 
 
 def add_monitor(cls: type[Any]) -> None:
     """Turn the declarations in the body of a model into invariants, and let it record operations if it has any."""
-    for name, declared in [(name, x) for name, x in vars(cls).items() if isinstance(x, Consistency)]:
+    setattr(
+        cls,
+        _REMOVED,
+        [name for name, value in vars(cls).items() if value is None and name.endswith("_answered")],
+    )
+    values = {name: value for owner in reversed(cls.__mro__) for name, value in vars(owner).items()}
+    for name, declared in [
+        (name, x) for name, x in values.items() if isinstance(x, Consistency)
+    ]:  # also of a mixin
+        set_annotations(cls, {key: hint for key, hint in own_annotations(cls).items() if key != name})
         text = _format_invariant(name, declared)
         invariant = _define(cls, name, text, Object=declared.sequential)[name]
         setattr(invariant, DECLARED, declared)
         setattr(cls, name, invariant)
-    models = list_consistency_models(cls)
-    if not models:
-        for name in (*MONITOR_METHODS, *_PROPERTIES) if hasattr(cls, "_record_reply") else ():
+    for name, value in values.items():  # the messages of a variant may differ
+        if hasattr(value, _GENERATED):
             setattr(cls, name, getattr(Cluster, name, None))
+    if not (models := list_consistency_models(cls)):
         return
     types = type_arguments(cls, Cluster)
     requests, replies = (() if types[each] is Never else members(types[each]) for each in (C, R))
@@ -198,9 +232,12 @@ def add_monitor(cls: type[Any]) -> None:
         what = f"`{lacking[0].__name__}` has no `RequestId`, although other requests or replies have one"
         raise _refuse(cls, what, "Add a field id: RequestId[int].")
     classes = {f"Class{index}": each for index, each in enumerate(ids)}
-    text = "\n".join(_format_monitor(classes, ids, counted))
+    text = "\n".join(_format_monitor(classes, ids, requests, counted))
+    removed = {key for base in cls.__mro__ for key in vars(base).get(_REMOVED, ())}
     for key, method in _define(cls, name, text, **classes, C=types[C]).items():
-        setattr(cls, key, method)
+        setattr(method, _GENERATED, True)
+        is_taken = getattr(cls, key, None) not in (None, getattr(Cluster, key, None))
+        setattr(cls, key, None if key in removed else getattr(cls, key) if is_taken else method)
     if not any("requests" in vars(base) for base in cls.__mro__[: cls.__mro__.index(Cluster)]):
         cls.requests = DEFAULT_REQUESTS
 
@@ -237,9 +274,7 @@ class Monitor:
 '''
 
 
-_PROPERTIES = ("two_requests_are_answered", "request_ids_are_used_up")
-
-_MONITOR = '''\
+_MONITOR = """\
 def _with_request(self, w, node, command):
     if w.requests >= self.requests:  # the record ends at the bound
         return evolve(w, requests=w.requests + 1)
@@ -252,13 +287,16 @@ def _has_new_id(self, w, command):
     return self._is_new_request(w.operations, command)
 def _record_request(self, operations, node, command):
     return record_request(operations, node, command)
-@sometimes
-def two_requests_are_answered(self, w):
-    """The consistency model has something to check."""
-    return sum(1 for operation in w.operations if operation.replies) >= 2
 def _record_reply(self, operations, node, value):
     if not isinstance(value, {counted}):
-        return operations'''
+        return operations"""
+
+_ANSWERED = '''\
+@sometimes
+def {name}_is_answered(self, w):
+    """The consistency model has a reply to `{title}` to check, and another reply."""
+    answered = [operation.request for operation in w.operations if operation.replies]
+    return len(answered) >= 2 and any(isinstance(request, {cls}) for request in answered)'''
 
 _WITHOUT_IDS = """\
     return record_reply(operations, find_latest(operations, node), value)
@@ -279,11 +317,18 @@ def request_ids_are_used_up(self, w):
 
 
 def _format_monitor(
-    classes: Mapping[str, type[Any]], ids: Mapping[type[Any], str | None], counted: Sequence[type[Any]]
+    classes: Mapping[str, type[Any]],
+    ids: Mapping[type[Any], str | None],
+    requests: Sequence[type[Any]],
+    counted: Sequence[type[Any]],
 ) -> Iterator[str]:
     methods = _MONITOR.format(counted=" | ".join(name for name, cls in classes.items() if cls in counted))
     has_ids = any(ids.values())
     yield from ("class Monitor:", indent(f"{methods}\n{_WITH_IDS if has_ids else _WITHOUT_IDS}", "    "))
+    for name, cls in classes.items():
+        if cls in requests:
+            words = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", cls.__name__).lower()
+            yield indent(_ANSWERED.format(name=words, title=cls.__name__, cls=name), "    ")
     if not has_ids:
         return
     yield "def identify(value):"

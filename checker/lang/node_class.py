@@ -265,7 +265,7 @@ def _declare_countdowns(cls: type[BaseNode]) -> None:
             [
                 "def ticks_left(self, timer):",
                 *lines,
-                "    raise ValueError('that timer never has a duration')\n",
+                "    raise ValueError(f'there is no timer {timer!r} with a duration')\n",
             ]
         )
         file, scope = f"<nodes countdowns {next(_serial)}>", {"__name__": cls.__module__}

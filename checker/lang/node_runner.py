@@ -88,7 +88,9 @@ class Runner:
         self._node: Any = object.__new__(type(running.__name__, (_WithoutFields, running), namespace))
         self._receivers: dict[type[Any], Calls] = {}
         self._servers: dict[type[Any], Calls] = {}
-        self._timers = {name: [(getattr(self._node, name), False)] for name in timers_of(part.code)}
+        self._timers: dict[str, list[tuple[Any, bool]]] = {
+            name: [(getattr(self._node, name), False)] for name in timers_of(part.code)
+        }
         for name in part.code.__quorate_countdowns__:
             self._timers[name].insert(0, (partial(self._node._set_countdown, name, None), False))
 

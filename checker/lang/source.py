@@ -157,6 +157,14 @@ def list_first_arguments(function: FunctionType, method: str, count: int) -> lis
     ]
 
 
+def list_assigned(function: FunctionType) -> set[str]:
+    """Return the attributes that a function assigns, on any object. Without its source, that may be any name."""
+    node = code_node(function.__code__)
+    if node is None:
+        return set() if function.__name__.startswith("__") else {*function.__code__.co_names}
+    return {each.attr for each in nodes_in(node, ast.Attribute) if isinstance(each.ctx, ast.Store)}
+
+
 def _list_nested(code: CodeType) -> list[CodeType]:
     return [
         code,

@@ -34,6 +34,10 @@ else:
 LOSE_DISK, TICK = "node_loses_disk", "time_passes"
 
 
+def _is_generic(types: dict[Any, Any]) -> bool:
+    return isinstance(types[S], TypeVar)
+
+
 @frozen(slots=False)
 class SystemCluster(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
     """A cluster whose state is a `SystemWorld`. `disk_losses` is the maximum number of crashes that empty a disk."""
@@ -46,7 +50,7 @@ class SystemCluster(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
         super().__init_subclass__(**options)
         types = type_arguments(cls, Cluster)
         inherited = get_origin(getattr(cls, REPLACED, {}).get(World))
-        if not isinstance(types[S], TypeVar) and inherited in (
+        if not _is_generic(types) and inherited in (
             None,
             SystemWorld,
         ):  # a proof has its own state
@@ -129,16 +133,16 @@ class TimedCluster(SystemCluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R,
     def _has_delayed_messages(self, w: Any) -> bool:
         return self.max_delay is not None and len(self._list_packets(w)) > 0
 
-    def _age_messages(self, w: Any) -> Any:
+    def _age_messages(self, w: Any) -> World[N, S, M, T, R, H] | None:
         limit = self.max_delay
         if limit is None:
-            return w
+            return w  # type: ignore[no-any-return]
         packets = self._list_packets(w)
         waited = (packets, *(bag - (bag - packets) for bag in w.waited))  # a crash may have dropped some
         overdue = waited[limit] if len(waited) > limit else packets - packets
         if not self.lossy and any(packet.to not in w.down for packet in overdue):
             return None
-        return evolve(
+        return evolve(  # type: ignore[no-any-return]
             w,
             in_flight=w.in_flight - overdue,
             links=Map({(a, b): w.links[a, b][self._count_on_link(overdue, a, b) :] for a, b in w.links}),

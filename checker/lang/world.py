@@ -154,8 +154,13 @@ class Operation(Generic[N, C, R]):
     replies: frozenset[R]
 
 
-Waited = TypeVar("Waited")
-Operations = TypeVar("Operations")
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar as TypeVarWithDefault
+
+    Waited = TypeVarWithDefault("Waited", default=Any)
+    Operations = TypeVarWithDefault("Operations", default=Any)
+else:
+    Waited, Operations = TypeVar("Waited"), TypeVar("Operations")
 
 
 @frozen

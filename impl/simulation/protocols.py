@@ -15,8 +15,11 @@ import attrs
 from attrs import frozen
 
 from checker.lang import Between, NodeProtocol, Request
+from checker.lang.consistency import list_consistency_models
+from checker.lang.goals import find_id_field
 from checker.lang.hints import all_type_arguments, field_hints
 from checker.lang.protocol import C, N, T
+from checker.lang.records import evolve
 from checker.lang.values import order
 from impl.countdowns import TimedNode
 from impl.node import Input, Service
@@ -127,10 +130,16 @@ class ProtocolSubject:
             ClientRequest(
                 seconds * rng.random() ** skew,
                 rng.randrange(len(self.nodes)),
-                rng.choice(self._commands),
+                self._with_new_id(rng.choice(self._commands), number),
             )
-            for _ in range(rng.choice(REQUESTS))
+            for number in range(rng.choice(REQUESTS))
         )
+
+    def _with_new_id(self, command: Any, number: int) -> Any:
+        """The clients of a spec with a consistency model use each id once."""
+        cls = type(self.protocol)
+        field = find_id_field(cls, type(command)) if list_consistency_models(cls) else None
+        return command if field is None else evolve(command, **{field: number})
 
     def begin(
         self, cluster: Cluster, work: Sequence[ClientRequest], history: list[dict[str, Any]]

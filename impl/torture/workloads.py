@@ -102,7 +102,7 @@ class ProtocolWorkload(Workload):
                 f"there is no torture workload for `{self._service}`",
                 instead=f"Use `quorate cluster simulate {self._service}`.",
             )
-        self._types = service.types
+        self._types, self.protocol = service.types, service.types.protocol
 
     def connect(self, number: int) -> list[StoreClient]:
         return [StoreClient(self._folder, 0.1, node) for node in self._nodes]

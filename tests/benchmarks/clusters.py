@@ -25,6 +25,7 @@ COMMANDS = [
     Command("check multi-paxos", 0),
     Command(f"check reference-raft {FIVE_NODES}"),
     Command("check paxos", 0),
+    Command("check simple-raft", 0),
 ]
 
 

@@ -219,7 +219,7 @@ class Library:
 
     def set_array(self, name: str, values: Sequence[int]) -> None:
         """Fill a global array of the model."""
-        (c_int * len(values)).in_dll(self._loaded, name)[:] = values
+        (c_int * len(values)).in_dll(self._loaded, name)[:] = list(values)
 
     def packed(self, words: Words) -> Any:
         """Convert a packed state to a C array."""

@@ -163,6 +163,9 @@ class _Ending(Ending):
     def run(self) -> list[str]:
         """Pursue the goals that apply to the group, and return their names."""
         cluster, reached = self.cluster, []
+        outsiders = (node for node in range(cluster.size) if node not in self.nodes)
+        if TICK in cluster.instance.known and not cluster.is_lossy and any(map(cluster.is_up, outsiders)):
+            raise _Excused  # shortening has dropped a crash, and the messages of that node would arrive in time
         cluster.lose_all(lambda _: True)
         for node in self.nodes:
             cluster.restart(node)
@@ -201,11 +204,14 @@ class _Ending(Ending):
         cluster, waiting = self.cluster, list[tuple[int, Any, Any]]()
         for number, step in enumerate(cluster.trace):
             if step.action == REQUEST:
-                waiting.append((number, *step.arguments))
+                waiting.append((number, step.arguments[0], step.arguments[1]))
             for me, reply in (
                 (me, x.value) for me, effects in step.effects for x in effects if isinstance(x, Reply)
             ):
-                answered = [each for each in waiting if each[1] == me and self._matches(each[2], reply)][:1]
+                answered = [each for each in waiting if each[1] == me and self._matches(each[2], reply)]
+                answered = (
+                    answered if _find_id_field(cluster, reply) else answered[:1]
+                )  # a retry has the same id
                 waiting = [each for each in waiting if each not in answered]
             waiting = [each for each in waiting if each[1] not in step.world.down]
         for number, node, request in waiting:
@@ -495,12 +501,10 @@ class _Ending(Ending):
             )
 
         while find_next() > 0:
-            overdue = list_overdue(cluster, cluster.instance.model)
-            if not (
-                cluster.take(FIRE, cluster.names[overdue[0][0]], overdue[0][1])
-                if overdue
-                else cluster.take(TICK)
-            ):
+            if overdue := list_overdue(cluster, cluster.instance.model):
+                if not cluster.take(FIRE, cluster.names[overdue[0][0]], overdue[0][1]):
+                    return
+            elif not cluster.tick():
                 return
 
     def list_shapes(self, start: int, stop: int) -> Sequence[object]:

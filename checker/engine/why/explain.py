@@ -19,6 +19,7 @@ from checker.frontend.display.process_view import ProcessView
 from checker.frontend.display.show import call, show
 from checker.lang import source
 from checker.lang.cluster import Cluster
+from checker.lang.system_cluster import list_environment_methods
 from checker.lang.wrappers import as_written
 from checker.result.exploration import Move
 
@@ -127,7 +128,9 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
         arguments = tuple(next(iter(p.type.members()), None) for p in action.parameters)
         first, *details = explain_disabled(declaration, action, state, arguments)
         step = f"  {'for instance ' * bool(arguments)}{format_call(action, arguments)}: "
-        is_ours = isinstance(declaration.model, Cluster) and action.name in vars(Cluster)
+        is_ours = isinstance(declaration.model, Cluster) and action.name in list_environment_methods(
+            type(declaration.model)
+        )
         lines.append(abridged(step + first, "" if is_ours else step + getattr(first, "short", first)))
         lines += [abridged(f"    {line}") for line in details]
     if view.instances:

@@ -39,7 +39,6 @@ from checker.frontend.relaxed import marks_of_constants
 from checker.lang import records
 from checker.lang.bounds import Between, Provided
 from checker.lang.cluster import Cluster, RecordingCluster
-from checker.lang.consistency import list_consistency_models
 from checker.lang.errors import CallError, SpecError
 from checker.lang.extensions import REPLACED
 from checker.lang.hints import type_arguments
@@ -73,7 +72,6 @@ _ACTIONS = ("network_delivers", "timer_fires", "client_requests", "node_crashes"
 _SUBSUMED = ("network_delivers_a_copy", "network_loses", "node_crashes_while_sending")
 _STEPS = ("initial", "action")
 _NAMES_WORLD = "it uses the class `World`, which the states of a proof do not have"
-_CONSISTENCY = "proofs skip a consistency model, which only `quorate check` decides"
 _ORIGIN = "__quorate_cluster__"
 
 
@@ -117,7 +115,6 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
         for name, (_, role) in marked.items()
         if name not in unused and role.kind not in _STEPS and names_world(type(model), [name])
     }
-    excluded |= dict.fromkeys(list_consistency_models(type(model)), _CONSISTENCY)
     removed = frozenset({*unused, *excluded, *_bypassed_overrides(model)})
     while True:
         derived = declare(_derive(model, evolve(precision, counters=COUNTERS), removed))

@@ -10,7 +10,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, ClassVar, Generic
 
 from checker.lang.cluster import Cluster
-from checker.lang.consistency import MONITOR_METHODS
 from checker.lang.model import action, one_of
 from checker.lang.protocol import C, CancelTimer, H, M, N, R, Reply, S, Send, SetTimer, Step, T
 from checker.lang.values import Map
@@ -229,7 +228,6 @@ def _keep(self: Any, w: Any) -> Any:
 
 
 UNRECORDED: dict[str, Any] = {
-    **{name: getattr(Cluster, name) for name in MONITOR_METHODS},
     "_may_lose_disk": _allow,
     "_count_disk_loss": _keep,
     "_has_delayed_messages": _deny,
@@ -237,5 +235,5 @@ UNRECORDED: dict[str, Any] = {
 }
 """Replaces the methods of a model of node classes that need the extra fields of a `SystemWorld`.
 
-Each replacement only adds steps: request ids may repeat, any crash may empty a disk, and messages take any time.
+Each replacement only adds steps: any crash may empty a disk, and messages take any time.
 """

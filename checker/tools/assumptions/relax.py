@@ -31,9 +31,11 @@ from checker.frontend.relaxed import relaxed_constants
 from checker.lang import records, source
 from checker.lang.errors import CallError, SpecError, suggestion
 from checker.lang.former_names import aliases_in, declared_name, stable_name, with_suffix
-from checker.lang.hints import durability, function_hints, type_arguments
+from checker.lang.hints import durability, function_hints, members, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import ROLE, Model, constants_of
+from checker.lang.node_handlers import fixed_fields, parts_of
+from checker.lang.node_system import with_parts
 from checker.lang.protocol import NodeProtocol, S
 from checker.lang.temporal import Fair, Formula, all_of, conjuncts, now
 from checker.result.assumptions import AssumptionKind
@@ -275,7 +277,9 @@ def _durable(model: Model[Any], declaration: Declaration) -> Iterator[Assumption
         return
     crashing = _enable_crashes(model, constants)
     change = "" if constants["crashes"].value else " (crashes=1)"
-    for field in (name for name, durable in durability(get_origin(node) or node).items() if durable):
+    fixed = {name for part in parts_of(type(model)) for name in fixed_fields(part.state)}
+    marks = (pair for cls in members(node) for pair in durability(get_origin(cls) or cls).items())
+    for field in dict.fromkeys(name for name, durable in marks if durable and name not in fixed):
         yield Assumption(
             "durable",
             field,
@@ -309,6 +313,13 @@ def _make_volatile(model: Model[Any], field: str) -> Model[Any]:
     The subclass is generated as source text, because the compiler reads source.
     """
     cls = type(model)
+    if any(fixed_fields(part.state) for part in parts_of(cls)):  # such a model cannot call `boot`
+        parts = [
+            evolve(x, lost={**x.lost, field: "True"}) if durability(x.state).get(field) else x
+            for x in parts_of(cls)
+        ]
+        forgetful: type[Model[Any]] = with_parts(cls, parts)
+        return with_shared_constants(forgetful, constants_of(model))
     file = f"<{cls.__name__} without {field} {next(_serial)}>"
     text = _VOLATILE_TEMPLATE.format(name=cls.__name__, field=field)
     source.register_text(file, text)

@@ -16,14 +16,17 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from checker.checking.unexplained import explain_operations
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.files.journal import Stepped
 from checker.frontend.confinement.guard import confine_methods
 from checker.frontend.marks import marked_methods
 from checker.lang import Cluster, Receive, Request, Send, Start, Timeout
+from checker.lang.consistency import list_consistency_models
 from checker.lang.errors import CallError, MisuseError
 from checker.lang.introspection import signature
+from checker.lang.system_cluster import TimedCluster
 from checker.lang.thawed import seal
 from checker.lang.world import Asking, Copy, Firing, Outgoing, Packet, Starting
 from checker.library.node_specs import has_own_initial_states
@@ -41,6 +44,7 @@ class InvariantCheck:
     violated: str | None = None
     trace: tuple[tuple[Any, Any, Any, Any], ...] = ()  # the node, the event, and its states before and after
     stopped: str | None = None  # why the replay ended early
+    why: tuple[str, ...] = ()  # the operations that violate a consistency model
 
 
 class OutsideModel(Exception):
@@ -108,6 +112,10 @@ def check_invariants(
     model: Any, order: Order, digest: Digest = lambda state: state, world: Any = None
 ) -> InvariantCheck:
     """Check a model's invariants along the steps of its nodes. `world` is the result of `first_world`."""
+    if isinstance(model, TimedCluster):
+        return InvariantCheck(
+            0, stopped="timers have durations, and a journal does not show when its steps happen"
+        )
     arities = {name: len(signature(holds).parameters) for name, holds in invariants_of(model).items()}
 
     @cache
@@ -126,7 +134,9 @@ def check_invariants(
             for name, arity in arities.items():
                 holds = getattr(with_bounds(after.requests, after.crashes), name)
                 if not (holds(after) if arity == 1 else before in (None, after) or holds(before, after)):
-                    return InvariantCheck(states + 1, name, tuple(trace))
+                    declared = list_consistency_models(type(model)).get(name)
+                    why = explain_operations(type(model), declared, after.operations) if declared else ()
+                    return InvariantCheck(states + 1, name, tuple(trace), why=tuple(why))
             states, before = states + 1, after
     except OutsideModel as error:
         return InvariantCheck(states, stopped=str(error))

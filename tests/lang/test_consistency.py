@@ -1,0 +1,446 @@
+"""Declared consistency models agree with their definitions, and every search decides them."""
+
+from dataclasses import dataclass
+from itertools import chain, combinations, permutations, product
+from random import Random
+
+import pytest
+from quorate import (
+    BaseNode,
+    Causal,
+    Linearizable,
+    NodeId,
+    RequestId,
+    Role,
+    Sequential,
+    SpecError,
+    System,
+    always,
+    check,
+    final,
+    frozen,
+    on_message,
+    on_request,
+    prove,
+)
+
+from checker.lang.world import Operation
+from checker.tools import history
+from checker.tools.history.declared import check_declared
+
+
+@dataclass(frozen=True)
+class Get: ...
+
+
+@dataclass(frozen=True)
+class Put:
+    value: bool
+
+
+@dataclass(frozen=True)
+class Value:
+    value: bool
+
+
+class Register:
+    value = False
+
+    def apply(self, request) -> Value:
+        if isinstance(request, Put):
+            self.value = request.value
+        return Value(self.value)
+
+
+class Queue:
+    """Its list must not be shared between the orders that are tried."""
+
+    items: list[bool] = []
+
+    def run(self, request):
+        if isinstance(request, Put):
+            self.items.append(request.value)
+            return Value(True)
+        return Value(self.items.pop(0) if self.items else False)
+
+
+class Toggle:
+    def __init__(self):
+        self.flips = []
+
+    def apply(self, request):
+        self.flips += [request] if isinstance(request, Put) else []
+        return Value(len(self.flips) % 2 == 1)
+
+
+def run_register(requests):
+    return Value(next((each.value for each in reversed(requests) if isinstance(each, Put)), False))
+
+
+def run_queue(requests):
+    items, reply = [], None
+    for each in requests:
+        if isinstance(each, Put):
+            items, reply = [*items, each.value], True
+        else:
+            items, reply = items[1:], bool(items and items[0])
+    return Value(reply)
+
+
+def run_toggle(requests):
+    return Value(sum(isinstance(each, Put) for each in requests) % 2 == 1)
+
+
+def list_subsets(items):
+    return [set(each) for each in chain.from_iterable(combinations(items, n) for n in range(len(items) + 1))]
+
+
+def is_allowed(model, operations, run):
+    """The definitions, by brute force. `run` returns the reply to the last of some requests."""
+    indices = range(len(operations))
+    answered = {i for i in indices if operations[i].replies}
+    before = [
+        {j for j in each.after if model is Linearizable or operations[j].node == each.node}
+        for each in operations
+    ]
+
+    def respects(order, pasts):
+        return all(pasts[i] <= set(order[:n]) for n, i in enumerate(order))
+
+    def explains(order):
+        return operations[order[-1]].replies <= {run([operations[i].request for i in order])}
+
+    if model is not Causal:
+        orders = (
+            order for taken in list_subsets(indices) if answered <= taken for order in permutations(taken)
+        )
+        return any(respects(x, before) and all(explains(x[: n + 1]) for n in range(len(x))) for x in orders)
+    choices = [
+        [past for past in list_subsets(indices) if before[i] <= past and i not in past] for i in indices
+    ]
+    return any(
+        all(pasts[j] <= past for past in pasts for j in past)
+        and all(
+            any(respects(x, pasts) and explains((*x, i)) for x in permutations(pasts[i])) for i in answered
+        )
+        for pasts in product(*choices)
+    )
+
+
+def draw_calls(random):
+    calls = []
+    for _ in range(4):
+        called, reply = random.random() * 4, random.choice([Value(False), Value(True), Value(True), None])
+        request = random.choice([Get(), Get(), Put(True), Put(False)])
+        node = random.randrange(2)
+        outcome = "info" if reply is None else "ok"
+        calls.append(
+            history.Operation(
+                node, "request", request, reply, node, called, called + random.random(), outcome
+            )
+        )
+    return sorted(calls, key=lambda each: each.called)
+
+
+@pytest.mark.parametrize("model", [Linearizable, Sequential, Causal])
+@pytest.mark.parametrize(("cls", "run"), [(Register, run_register), (Queue, run_queue), (Toggle, run_toggle)])
+def test_the_monitor_follows_the_definition(model, cls, run):
+    random, verdicts = Random(0), set()
+    for _ in range(40 if model is Causal else 150):
+        calls = draw_calls(random)
+        operations = tuple(
+            Operation(
+                each.key,
+                each.value,
+                frozenset(n for n, other in enumerate(calls) if other.until < each.called),
+                frozenset([each.result] if each.known else []),
+            )
+            for each in calls
+        )
+        verdicts.add(expected := is_allowed(model, operations, run))
+        assert model(cls).holds(operations) == expected, operations
+        if model is not Sequential and any(each.known for each in calls):  # real sessions do not overlap
+            assert check_declared(model(cls), calls, history.Budget().start_meter())[1] == (
+                0 if expected else 1
+            )
+    assert verdicts == {False, True}
+
+
+# -- clusters --
+
+
+@dataclass(frozen=True)
+class Update:
+    value: bool
+
+
+@dataclass(frozen=True)
+class Busy: ...
+
+
+class Primary(Role, count=1, replies=Value):
+    value: bool = False
+
+    @on_request
+    def serve(self, request: Get | Put):
+        if isinstance(request, Put) and request.value:
+            self.value = True
+            self.broadcast(Update(True))
+        if isinstance(request, Get) or request.value:
+            self.reply(Value(self.value))
+
+
+class Backup(Role, replies=Value | Busy):
+    value: bool = False
+
+    @on_message
+    def update(self, m: Update):
+        self.value = m.value
+
+    @on_request
+    def serve(self, request: Get | Put):
+        self.reply(Value(self.value) if isinstance(request, Get) else Busy())
+
+
+@frozen
+class StaleReads(System[Primary | Backup]):
+    nodes: int = 2
+    linearizable = Linearizable(Register)
+    sequential = Sequential(Register)
+    causal = Causal(Register)
+
+
+SEARCHES = {
+    "python": {"engine": "python"},
+    "native": {"engine": "native"},
+    "unbounded": {"unbounded_network": True},
+}
+
+
+@pytest.mark.parametrize("search", SEARCHES)
+def test_a_search_tells_the_models_apart(search):
+    def list_violated(model):
+        return [
+            prop.name for prop in check(model, keep_going=True, deadlock=False, **SEARCHES[search]).violated
+        ]
+
+    assert list_violated(StaleReads()) == ["linearizable"]
+    assert sorted(list_violated(StaleReads(crashes=1))) == ["causal", "linearizable", "sequential"]
+
+
+def test_a_counterexample_lists_the_operations():
+    (violated,) = check(StaleReads()).violated
+    assert "#2 Get() at n2 returns Value(value=False), and began after #1 had returned" in [
+        line.replace("at n1", "at n2") for line in violated.why
+    ]
+
+
+def test_a_variant_may_remove_the_declarations_and_keeps_its_own_history():
+    @dataclass(frozen=True)
+    class Seen:
+        is_set: bool = False
+
+    @frozen
+    class Remembering(StaleReads, System[Primary | Backup, Seen]):
+        linearizable = None
+
+        def remember(self, history, me, before, after):
+            return Seen(history.is_set or after.value)
+
+    @frozen
+    class Bare(Remembering):
+        sequential = causal = None
+
+    assert check(Remembering()).holds
+    assert check(Bare()).states.distinct < check(Remembering()).states.distinct
+
+
+def test_a_proof_says_that_it_skips_the_model():
+    @frozen
+    class Proved(StaleReads):
+        @always
+        def has_nodes(self, w):
+            return len(w.nodes) > 0
+
+    result = prove(Proved(), deadlock=False, find_lemmas=False)
+    assert [prop.name for prop in result.properties] == ["has_nodes", "roles_are_fixed"]
+    assert any(
+        each.startswith("a proof skips `linearizable`, `sequential`, `causal`") for each in result.warnings
+    )
+
+
+@dataclass(frozen=True)
+class Take:
+    id: RequestId[int]
+
+
+@dataclass(frozen=True)
+class Ticket:
+    id: RequestId[int]
+    number: int
+
+
+class Counter:
+    count: int = 0
+
+    def apply(self, request: Take) -> Ticket:
+        self.count += 1
+        return Ticket(request.id, self.count)
+
+
+@dataclass(frozen=True)
+class Forward:
+    id: int
+
+
+class Desk(Role, count=1, replies=Ticket):
+    count: int = 0
+    served: set[int] = set()
+
+    @on_message
+    def forward(self, m: Forward, sender: NodeId):
+        if m.id not in self.served:
+            self.served.add(m.id)
+            self.count += 1
+            self.reply(Ticket(m.id, self.count))
+
+
+class Door(Role):
+    @on_request
+    def take(self, request: Take):
+        self.send(self.one(Desk), Forward(request.id))
+
+
+class Repeating(Desk):
+    def forward(self, m: Forward, sender: NodeId):
+        super().forward(m, sender)
+        self.reply(Ticket(m.id, self.count))
+
+
+@frozen
+class Tickets(System[Desk | Door]):
+    nodes: int = 2
+    duplicating: bool = True
+    atomic = Linearizable(Counter)
+
+
+@frozen
+class RepeatedTickets(Tickets, System[Repeating | Door]): ...
+
+
+@pytest.mark.parametrize("search", SEARCHES)
+def test_ids_match_overlapping_requests_with_every_reply(search):
+    assert check(Tickets(), **SEARCHES[search]).holds
+    assert check(RepeatedTickets(), **SEARCHES[search]).refuted
+
+
+class Batching(BaseNode, replies=Value):
+    waiting: int = 0
+
+    @on_request
+    def put(self, request: Put):
+        self.waiting += 1
+        self.send(self.me, Update(True))
+
+    @on_message
+    def update(self, m: Update):
+        self.reply(Value(True))
+
+
+class Constant:
+    def apply(self, request):
+        return Value(True)
+
+
+def test_a_reply_that_may_answer_either_request_is_an_error():
+    @frozen
+    class Ambiguous(System[Batching]):
+        nodes: int = 1
+        atomic = Linearizable(Constant)
+
+        @final
+        def may_rest(self, w):
+            return True
+
+    with pytest.raises(SpecError, match="either of two requests"):
+        check(Ambiguous())
+
+
+def test_a_model_whose_requests_get_no_reply_does_not_pass():
+    class Mute(Batching):
+        def update(self, m: Update):
+            pass
+
+    @frozen
+    class Silent(System[Mute]):
+        nodes: int = 1
+        atomic = Linearizable(Constant)
+
+    assert not check(Silent(), deadlock=False).holds
+
+
+def test_a_class_that_gives_other_replies_is_refused():
+    with pytest.raises(SpecError, match="do not answer requests with the replies of `Counter`"):
+
+        class Mismatched(System[Batching]):
+            atomic = Linearizable(Counter)
+
+
+def test_a_declaration_counts_in_a_mixin_and_with_an_annotation():
+    class Properties:
+        mixed = Linearizable(Register)
+
+    @frozen
+    class Mixed(Properties, System[Primary | Backup]):
+        nodes: int = 2
+        typed: Linearizable = Linearizable(Register)
+
+    result = check(Mixed(), keep_going=True, engine="python")
+    assert sorted(prop.name for prop in result.violated) == ["mixed", "typed"]
+
+
+def test_a_declaration_without_a_name_is_an_error():
+    @frozen
+    class Nameless(System[Primary | Backup]):
+        Linearizable(Register)
+
+    with pytest.raises(SpecError, match="declares no property"):
+        check(Nameless())
+
+
+def test_each_class_of_request_must_be_answered_or_excused():
+    class Deaf(Primary):
+        def serve(self, request: Get | Put):
+            self.reply(Value(request.value)) if isinstance(request, Put) else self.broadcast(Update(True))
+
+    @frozen
+    class NoReads(System[Deaf | Backup]):
+        nodes: int = 1
+        atomic = Linearizable(Register)
+
+    @frozen
+    class Excused(NoReads):
+        get_is_answered = None
+
+    assert [check(model, deadlock=False).holds for model in (NoReads(), Excused())] == [False, True]
+
+
+@dataclass
+class Named:
+    name: str = ""
+
+
+class Derived(Named, Register): ...
+
+
+class Lazy:
+    def apply(self, request):
+        if isinstance(request, Put):
+            self.value = request.value
+        return Value(getattr(self, "value", False))
+
+
+@pytest.mark.parametrize("cls", [Derived, Lazy])
+def test_states_are_equal_only_if_all_their_attributes_are(cls):
+    pending = Operation(1, Put(True), frozenset(), frozenset())
+    assert Linearizable(cls).holds((pending, Operation(2, Get(), frozenset(), frozenset({Value(True)}))))
