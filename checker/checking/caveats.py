@@ -10,6 +10,7 @@ from typing import Any, cast
 from attrs import evolve
 
 from checker.checking.fault_coverage import list_uninjected_faults
+from checker.checking.unexplained import warn_of_few_ids
 from checker.engine.declare import declare
 from checker.engine.network.fields import warn_of_empty_field
 from checker.engine.search.stuttering import hidden_deadlocks
@@ -91,7 +92,9 @@ def declaration_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
         "Make it a field of the state, or use functools.cache for a memo table."
         for place in declaration.guard.list_changed()
     )
-    hidden = all_with_code(WarningCode.MODEL_LIMIT, (*texts, *declaration.guard.statics.limits))
+    hidden = all_with_code(
+        WarningCode.MODEL_LIMIT, (*texts, *declaration.guard.statics.limits, *warn_of_few_ids(declaration))
+    )
     return *warnings, *hidden, *list_uninjected_faults(declaration)
 
 

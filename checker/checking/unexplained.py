@@ -1,16 +1,20 @@
-"""Says which operations of a counterexample a consistency model cannot explain."""
+"""What a report says about a consistency model: the operations that it cannot explain, and a limit on their number."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
 from attrs import evolve
 
+from checker.frontend.declared import Declaration
 from checker.frontend.display.show import show
-from checker.lang.consistency import Consistency
+from checker.lang.consistency import Consistency, list_consistency_models
 from checker.lang.goals import find_id_field
 from checker.lang.operations import History
+from checker.lang.plain import options_of, python_class
+from checker.lang.types import RecordType
 from checker.lang.values import order
 
 
@@ -61,3 +65,21 @@ def _without_reply(history: History, position: int) -> History:
         )
         for index, each in enumerate(history)
     )
+
+
+def warn_of_few_ids(declaration: Declaration) -> Iterator[str]:
+    """Yield a warning if the clients of a consistency model run out of ids before they have made their requests."""
+    model: Any = declaration.model
+    actions = declaration.actions if list_consistency_models(type(model)) else ()
+    counts = [
+        dict(record.fields)[field].count()
+        for action in actions
+        if action.name == "client_requests"
+        for record in options_of(action.parameters[-1].type)
+        if isinstance(record, RecordType) and (field := find_id_field(type(model), python_class(record.cls)))
+    ]
+    if counts and max(counts) < model.requests:
+        yield (
+            f"clients made only {max(counts)} of {model.requests} requests, since each needs an id of its own. "
+            "Widen the type of the `RequestId`, or lower `requests`."
+        )

@@ -193,7 +193,10 @@ def _check_declared(history: list[dict[str, Any]], folder: Path, run_s: float) -
             )
             times = invoked[event["process"]], event["time"]
             operations.append(Operation(session, "request", request, reply, node, *times, outcome))
-    return [check_declared(each, operations, Budget(CHECK_EXTRA_S + run_s).start_meter()) for each in models]
+    return [
+        check_declared(each, operations, Budget((CHECK_EXTRA_S + run_s) / len(models)).start_meter())
+        for each in models
+    ]
 
 
 def load_spec(folder: Path) -> type[Any] | None:

@@ -187,7 +187,7 @@ def list_timers(simulator: Simulator, states: Sequence[TraceState], isolated: Co
             first = first or choice.arguments
     return [
         {"node": show(node), "text": format_text(simulator.model, timer), "next": (node, timer) == first}
-        | ({"ticks": countdowns[timer]} if timer in countdowns else {})
+        | ({"ticks": countdowns[name]} if (name := getattr(timer, "value", timer)) in countdowns else {})
         for node in world.timers
         for countdowns in [list_countdowns(world.nodes[node])]
         for timer in sorted(world.timers[node], key=show)

@@ -15,7 +15,15 @@ from operator import methodcaller
 from typing import Any, get_args, get_origin
 
 from checker.lang.hints import field_hints, memoize, strip_annotated
-from checker.lang.node_class import EventKind, NodeId, handled_types, handlers_of, replies_of, timers_of
+from checker.lang.node_class import (
+    BaseNode,
+    EventKind,
+    NodeId,
+    handled_types,
+    handlers_of,
+    replies_of,
+    timers_of,
+)
 from checker.lang.node_handlers import Part, fixed_fields, list_running_classes, parts_of
 from checker.lang.node_steps import Converter, copy_value, find_converter, may_convert
 from checker.lang.plain import is_mutable_hint
@@ -91,8 +99,9 @@ class Runner:
         self._timers: dict[str, list[tuple[Any, bool]]] = {
             name: [(getattr(self._node, name), False)] for name in timers_of(part.code)
         }
+        node: BaseNode = self._node
         for name in part.code.__quorate_countdowns__:
-            self._timers[name].insert(0, (partial(self._node._set_countdown, name, None), False))
+            self._timers[name].insert(0, (partial(node._set_countdown, name, None), False))
 
     def _define_effects(self, model: Any, running: Any, converts: bool) -> dict[str, Any]:
         """Return methods that skip the checks and copies where those cannot matter, and else call the usual ones."""

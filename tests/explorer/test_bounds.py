@@ -143,3 +143,14 @@ def test_a_violation_after_free_play_has_its_decisive_step_and_comparison():
     comparison = explorer.beside({"run": view["run"], "other": "paxos-nodes", "at": 3})
     assert comparison["divergence"]["method"] == "recover"
     assert [at for at, frame in enumerate(comparison["frames"]) if frame] == [3]
+
+
+def test_free_play_lets_time_pass_and_shows_the_countdowns():
+    explorer = explorer_of(
+        f"{Path(__file__).parents[1] / 'lang' / 'test_time.py'}:Detector", "period=3", "patience=5"
+    )
+    view, countdowns = explorer.look({}), []
+    for _ in range(5):
+        countdowns += [timer["ticks"] for timer in view["scene"]["timers"] if timer["text"] == "suspect"]
+        view = play(explorer, view, 1)
+    assert countdowns == [5, 4, 3, 2]

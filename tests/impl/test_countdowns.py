@@ -71,7 +71,7 @@ def test_a_stopped_process_does_not_act_on_an_expired_lease(folder):  # noqa: F8
 
 
 def test_torture_checks_the_declared_consistency_model(tmp_path):
-    arguments = "--service", f"{WATCH}:Unreplicated", "--seconds", "1", "--folder", tmp_path / "run"
+    arguments = "--service", f"{WATCH}:Misdescribed", "--seconds", "1", "--folder", tmp_path / "run"
     code, output = run("cluster", "torture", *arguments)
     assert code == 1, output
-    assert "the replies are not linearizable: no order of the requests makes `Latch` give these" in output
+    assert "the replies are not linearizable: no order of the requests makes `Refusal` give these" in output

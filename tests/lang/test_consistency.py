@@ -444,3 +444,8 @@ class Lazy:
 def test_states_are_equal_only_if_all_their_attributes_are(cls):
     pending = Operation(1, Put(True), frozenset(), frozenset())
     assert Linearizable(cls).holds((pending, Operation(2, Get(), frozenset(), frozenset({Value(True)}))))
+
+
+def test_too_few_ids_for_the_requests_are_a_warning():
+    result = check(Tickets(largest_int=1, duplicating=False), engine="python")
+    assert any(each.startswith("clients made only 2 of 3 requests") for each in result.warnings)

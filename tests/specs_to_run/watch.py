@@ -49,16 +49,13 @@ class Holder(BaseNode, replies=Holds):
 class Watch(System[Holder]): ...
 
 
-class Latch:
-    """What clients would see of one node whose lease never ends."""
-
-    value: bool = False
+class Refusal:
+    """A service that never grants the lease, so the reply to any `Renew` contradicts it."""
 
     def apply(self, request: Renew | Read) -> Holds:
-        self.value = self.value or isinstance(request, Renew)
-        return Holds(self.value)
+        return Holds(False)
 
 
 @frozen
-class Unreplicated(Watch):
-    atomic = Linearizable(Latch)
+class Misdescribed(Watch):
+    atomic = Linearizable(Refusal)

@@ -20,11 +20,12 @@ from checker.engine.native.library import Library
 from checker.engine.native.loading import copy_library
 from checker.engine.native.quick_build import model_unit
 from checker.engine.native.search_program import compile_for_search
+from checker.engine.native.shared_library import plan_sharing
 from checker.engine.search.options import WidestInstance
 from checker.engine.search.system import Orbit, State, Symmetry
 from checker.engine.temporal.alphabet import Letters
 from checker.frontend.declared import Declaration
-from checker.lang.errors import InternalError
+from checker.lang.errors import InternalError, SpecError
 from checker.lang.type_parts import all_parts
 from checker.lang.types import SortType
 from checker.result.diagnostics import Diagnostic
@@ -82,15 +83,29 @@ def compiled(
         return _select_mutant(_last_mutant[key], declaration)
     program, warnings = compile_for_search(declaration, letters, checks_order=checks_order)
     if widest is not None and letters is None and declaration.first is None and not warnings:
-        from checker.engine.native.shared_library import share_library  # which builds on this module
-
-        if (shared := share_library(program, widest, compiler, sorts)) is not None:
+        shared = _use_shared_library(program, widest, compiler, sorts)
+        if shared is not None:
             return shared
     model = evolve(native_model(optimise(program), compiler, sorts, declaration.first), warnings=warnings)
     if key is not None:
         _last_mutant.clear()
         _last_mutant[key] = model
     return model
+
+
+def _use_shared_library(
+    program: Program, widest: WidestInstance, compiler: Compiler, sorts: Sequence[SortType]
+) -> NativeModel | None:
+    """Return the library of the widest instance with the limits of `program`, or None if it cannot run that."""
+    plan = plan_sharing(program, widest, sorts)
+    if plan is None:
+        return None
+    try:
+        model = native_model(optimise(plan.program), compiler, plan.sorts, limits=plan.limits)
+    except SpecError:  # its types are too large
+        plan.widest.program = None
+        return None
+    return evolve(model, bounds=plan.bounds)
 
 
 _last_mutant: dict[Any, NativeModel] = {}

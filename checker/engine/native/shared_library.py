@@ -11,14 +11,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import lru_cache
 
-from attrs import define, evolve
+from attrs import define, evolve, frozen
 
 from checker.compiler.ir.narrower import is_narrower
-from checker.compiler.ir.passes.pipeline import optimise
 from checker.compiler.ir.program import Program
 from checker.engine.declare import declare
-from checker.engine.native.compiled_model import NativeModel, native_model
-from checker.engine.native.compiler import Compiler
 from checker.engine.native.emit.value import INT32_MAX
 from checker.engine.native.layout.bounds import BoundSite, list_limits
 from checker.engine.native.layout.layouts import Layouts
@@ -29,10 +26,27 @@ from checker.lang.guesses import Outgrown
 from checker.lang.types import SortType
 
 
-def share_library(
-    program: Program, widest: WidestInstance, compiler: Compiler, sorts: Sequence[SortType]
-) -> NativeModel | None:
-    """Return the library of the widest instance with the limits of `program`, or None if it cannot run that."""
+@define
+class Widest:
+    """The program of a widest instance, unless it cannot be compiled, and the sorts of its last library."""
+
+    program: Program | None = None
+    sorts: tuple[SortType, ...] = ()
+
+
+@frozen
+class SharingPlan:
+    """What to compile, and the limits and the numbers of the bounds with which it runs one instance."""
+
+    widest: Widest
+    program: Program
+    sorts: tuple[SortType, ...]
+    limits: list[int]
+    bounds: dict[str, int]
+
+
+def plan_sharing(program: Program, widest: WidestInstance, sorts: Sequence[SortType]) -> SharingPlan | None:
+    """Return how the library of the widest instance runs `program`, or None if it cannot."""
     if any(predicate.is_refinement for predicate in program.properties):
         return None  # the bounds of the abstract state are literals in its code
     shared = _compile_widest(widest, tuple(predicate.name for predicate in program.properties))
@@ -49,14 +63,10 @@ def share_library(
     ):
         return None
     shared.sorts = tuple(sorts) or shared.sorts  # a search without symmetry can use either library
-    try:
-        general = optimise(evolve(shared.program, variables=widest.variables))
-        model = native_model(general, compiler, shared.sorts, limits=limits)
-    except SpecError:  # its types are too large
-        shared.program = None
-        return None
     texts = dict.fromkeys(str(site).removeprefix(".") for site in own[None])
-    return evolve(model, bounds={text: number for number, text in enumerate(texts, start=1)})
+    general = evolve(shared.program, variables=widest.variables)
+    bounds = {text: number for number, text in enumerate(texts, start=1)}
+    return SharingPlan(shared, general, shared.sorts, limits, bounds)
 
 
 def _describe(sites: Sequence[BoundSite]) -> list[tuple[str, bool, int]]:
@@ -65,19 +75,11 @@ def _describe(sites: Sequence[BoundSite]) -> list[tuple[str, bool, int]]:
     return [(site.path, site.is_open, texts.index(str(site))) for site in sites]
 
 
-@define
-class _Shared:
-    """The program of a widest instance, unless it cannot be compiled, and the sorts of its last library."""
-
-    program: Program | None = None
-    sorts: tuple[SortType, ...] = ()
-
-
 @lru_cache(maxsize=1)
-def _compile_widest(widest: WidestInstance, properties: tuple[str, ...]) -> _Shared:
+def _compile_widest(widest: WidestInstance, properties: tuple[str, ...]) -> Widest:
     with suppress(SpecError, CallError, Outgrown):
         declaration = declare(widest.model)
         lemmas = tuple(lemma for lemma in declaration.lemmas if lemma.name in properties)
         program, warnings = compile_for_search(evolve(declaration, lemmas=lemmas))
-        return _Shared(None if warnings else program)
-    return _Shared()
+        return Widest(None if warnings else program)
+    return Widest()

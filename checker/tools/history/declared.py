@@ -24,7 +24,9 @@ class _Declared(SequentialObject):
 
     name, operations, deferral, start = "declared", ("request",), Deferral.ORDERED, 0
 
-    def __init__(self, model: Consistency) -> None:
+    def __init__(self, model: Consistency, *, is_greedy: bool = False) -> None:
+        """If it `is_greedy`, a search takes a step that changes nothing at once. That may miss an order."""
+        self._is_greedy = is_greedy
         self._states: list[Any] = []
         self._numbers: dict[str, list[int]] = {}
         self._steps: dict[tuple[int, str], tuple[int, Any]] = {}
@@ -51,7 +53,7 @@ class _Declared(SequentialObject):
             after, reply = self._steps[number, request]
             return after if (reply == operation.result if operation.known else after != number) else NO
 
-        return OperationStep(apply)
+        return OperationStep(apply, pure=self._is_greedy)
 
     def equivalence_key(self, operation: Operation) -> Hashable:
         """See `SequentialObject`."""
@@ -72,7 +74,11 @@ def check_declared(model: Consistency, operations: Sequence[Operation], meter: M
         return search(problem, order(problem), meter) is None
 
     try:
-        if not is_impossible(completed, pending):
+        greedy = build_problem(_Declared(model, is_greedy=True), completed, pending)
+        is_explained = any(
+            search(greedy, each(greedy), meter) is not None for each in dict.fromkeys([RealTime, order])
+        )
+        if is_explained or not is_impossible(completed, pending):
             return f"the {len(completed):,} replies are {model.title}", 0
     except OutOfBudget as reason:
         return f"it is unknown whether the replies are {model.title}: {reason}", 3

@@ -21,7 +21,7 @@ from quorate import (
 )
 
 from checker.checking.one_check import run_check
-from checker.engine.native import shared_library
+from checker.engine.native import compiled_model
 from checker.engine.search.options import CheckOptions, WidestInstance
 from checker.lang.errors import SpecError
 
@@ -128,14 +128,14 @@ class Appending(Model[Draft]):
 @pytest.fixture
 def shared(monkeypatch):
     """For each native search, the identity of the shared library that it used, or None."""
-    identities, share = [], shared_library.share_library
+    identities, share = [], compiled_model._use_shared_library
 
     def record(*arguments):
         model = share(*arguments)
         identities.append(model and model.source.identity)
         return model
 
-    monkeypatch.setattr(shared_library, "share_library", record)
+    monkeypatch.setattr(compiled_model, "_use_shared_library", record)
     return identities
 
 
