@@ -202,3 +202,36 @@ def test_a_default_check_of_a_first_draft_compiles_one_library_for_its_rechecks(
     assert len(shared) > 1
     assert len(set(shared)) == 1
     assert None not in shared
+
+
+@frozen
+class Twins:
+    left: Annotated[int, Between(0, "most")] | None = None
+    right: Annotated[int, Between(0, "room")] | None = None
+
+
+@frozen
+class Counting(Model[Twins]):
+    most: int = 1
+    room: int = 1
+
+    @initial
+    def start(self) -> Twins:
+        return Twins()
+
+    @action
+    def count_left(self, s: Twins) -> Twins:
+        return evolve(s, left=0 if s.left is None else s.left + 1)
+
+    @action
+    def count_right(self, s: Twins) -> Twins:
+        return evolve(s, right=0 if s.right is None else s.right + 1)
+
+    @always
+    def is_natural(self, s: Twins) -> bool:
+        return s.left is None or s.left >= 0
+
+
+def test_equal_unions_keep_the_constants_that_bound_them():
+    for most, room in (1, 1), (1, 2):
+        assert compare(Counting(most, room), WidestInstance(Counting(3, 3), ("most", "room")))

@@ -58,10 +58,15 @@ def option_order(type_: FiniteType) -> tuple[Any, ...]:
             return min((option_order(option) for option in options), default=(9,))
 
 
-@cache
 def canonical_options(type_: UnionType) -> tuple[FiniteType, ...]:
     """Return the options of a union in canonical order."""
-    return tuple(sorted(type_.options, key=option_order))
+    return tuple(type_.options[index] for index in _sort_options(type_))
+
+
+@cache
+def _sort_options(type_: UnionType) -> tuple[int, ...]:
+    """Only the order is cached, because equal unions can differ in the constants that their bounds name."""
+    return tuple(sorted(range(len(type_.options)), key=lambda index: option_order(type_.options[index])))
 
 
 @cache

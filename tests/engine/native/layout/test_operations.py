@@ -305,6 +305,7 @@ def test_a_collection_takes_as_many_as_it_has_room_for(
 
 
 def test_every_operation_is_tried(library: tuple[Library, dict[str, list[Case]]]) -> None:
-    """No operation is left out of these tests but those of packing, which have their own."""
-    operations = {operation for operation, _ in OPERATIONS} - {"bound", "code", "pack", "decode", "unpack"}
+    """No operation is left out of these tests but those of bounds and packing, which have their own."""
+    elsewhere = {"bound", "limit", "code", "pack", "decode", "unpack"}
+    operations = {operation for operation, _ in OPERATIONS} - elsewhere
     assert set(library[1]) == operations == set(NAMES)
