@@ -51,6 +51,7 @@ from checker.lang.types import (
     sorted_members,
 )
 from checker.lang.values import Bag, Map, order
+from checker.lang.world import SystemWorld
 from checker.result.tags import NOTHING, UNITS, is_nothing, itf_tags, option_of_tag, optional, tags
 
 MAX_EXACT_INT = 1 << 53
@@ -319,6 +320,8 @@ def _decode_record(data: Any, kind: RecordType, path: str) -> Any:
     names = [name for name, _ in kind.fields]
     if not isinstance(data, dict):
         _reject(data, kind, path)
+    if issubclass(kind.cls, SystemWorld):  # traces of 0.3.0 lack these fields
+        data = {"disk_losses": 0, "waited": [], "operations": [], **data}
     present = [name for name in data if name != "#meta"]
     for name in [*(n for n in names if n not in present), *(n for n in present if n not in names)]:
         is_missing = name in names

@@ -11,8 +11,11 @@ from quorate import NodeId
 from checker.lang import Request, Start, Timeout
 from impl.cluster import local
 from impl.cluster.client import Client
+from impl.cluster.settings import Timing
 from impl.countdowns import TimedNode
 from impl.node import Input
+from impl.services.assembly import NodeConfig
+from impl.services.generic.setup import build_types
 from tests.impl.test_generic import SPECS, edit, folder, run  # noqa: F401
 from tests.specs_to_run.watch import Holds, Read, Renew, Watch
 
@@ -75,3 +78,12 @@ def test_torture_checks_the_declared_consistency_model(tmp_path):
     code, output = run("cluster", "torture", *arguments)
     assert code == 1, output
     assert "the replies are not linearizable: no order of the requests makes `Refusal` give these" in output
+
+
+def test_a_database_does_not_depend_on_the_assumptions_of_a_check():
+    config = NodeConfig("n1", ("n1", "n2", "n3"), {}, Timing(), "")
+    plain, faulty = (
+        build_types(model, config, {}).schema()
+        for model in (Watch(), Watch(crashes=1, disk_losses=1, drift=2, max_delay=3))
+    )
+    assert plain == faulty

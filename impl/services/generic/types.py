@@ -30,6 +30,7 @@ from checker.lang.introspection import own_annotations
 from checker.lang.model import constants_of
 from checker.lang.plain import build, field_names
 from checker.lang.protocol import C, M, R, S, T
+from checker.lang.system_cluster import SystemCluster, TimedCluster
 from checker.lang.values import order
 from impl.codec import BYTES, TEXT, Codec, Conversion, Names, is_any_record, is_sort, plain_type
 from impl.schema import Schema, name_constant
@@ -122,7 +123,8 @@ class Types:
         """
         if not all(map(is_any_record, members(self.state))):
             raise _unsupported_error("the state of a node", self.state)
-        environment = field_hints(Cluster) if isinstance(self.protocol, Cluster) else {}
+        bases = [base for base in (Cluster, SystemCluster, TimedCluster) if isinstance(self.protocol, base)]
+        environment = {name for base in bases for name in field_hints(base)}
         stored = {
             name_constant(name): self._summarise(value)
             for name, value in self._constants.items()
