@@ -101,7 +101,7 @@ def _use_shared_library(
     if plan is None:
         return None
     try:
-        model = native_model(optimise(plan.program), compiler, plan.sorts, limits=plan.limits)
+        model = native_model(optimise(plan.program), compiler, plan.widest.sorts, limits=plan.limits)
     except SpecError:  # its types are too large
         plan.widest.program = None
         return None

@@ -40,7 +40,6 @@ class SharingPlan:
 
     widest: Widest
     program: Program
-    sorts: tuple[SortType, ...]
     limits: list[int]
     bounds: dict[str, int]
 
@@ -66,7 +65,7 @@ def plan_sharing(program: Program, widest: WidestInstance, sorts: Sequence[SortT
     texts = dict.fromkeys(str(site).removeprefix(".") for site in own[None])
     general = evolve(shared.program, variables=widest.variables)
     bounds = {text: number for number, text in enumerate(texts, start=1)}
-    return SharingPlan(shared, general, shared.sorts, limits, bounds)
+    return SharingPlan(shared, general, limits, bounds)
 
 
 def _describe(sites: Sequence[BoundSite]) -> list[tuple[str, bool, int]]:
