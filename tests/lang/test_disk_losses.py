@@ -21,7 +21,7 @@ from checker.engine.search.options import CheckOptions
 from checker.tools.assumptions.relax import assumptions_of
 
 
-class Keeper(BaseNode):
+class Replica(BaseNode):
     order: Ordering
     has_value: Durable[bool] = False
 
@@ -39,7 +39,7 @@ class Written:
 
 
 @frozen
-class Copies(System[Keeper, Written]):
+class Copies(System[Replica, Written]):
     """The value survives while fewer disks are lost than there are nodes."""
 
     nodes: int = 2
@@ -66,7 +66,7 @@ def test_a_search_loses_as_many_disks_as_the_constant_says(options):
 
 
 @frozen
-class Monotone(System[Keeper]):
+class Monotone(System[Replica]):
     nodes: int = 2
     crashes: int = 1
 
