@@ -31,9 +31,17 @@ from attrs import frozen
 from cattrs.gen import make_dict_structure_fn_from_attrs, make_dict_unstructure_fn_from_attrs
 
 from checker.lang import Bag, Map, Sort, thawed
-from checker.lang.hints import Place, evaluate_hint, field_hints, field_hints_of, own_arguments
+from checker.lang.hints import (
+    Place,
+    evaluate_hint,
+    field_hints,
+    field_hints_of,
+    members,
+    memoize,
+    own_arguments,
+)
 from checker.lang.introspection import is_named_tuple, is_plain_class
-from checker.lang.plain import build, field_names
+from checker.lang.plain import builder_of, field_names
 from checker.lang.values import order
 from impl.packing import pack_in_chunks
 from specs.store.tables import Table
@@ -110,6 +118,7 @@ class Hooks:
         self._converter = converter
         self._original = type_  # keeps the type alive, so its id() is not reused
         self.kind = _evaluate(type_)
+        self.options: dict[type[Any], Any] = {}  # the results of `Codec.find_option`
 
     @cached_property
     def to_data(self) -> Callable[[Any], Any]:
@@ -171,11 +180,11 @@ class Codec:
         """Encode a value as a list of MessagePack chunks. There is only one chunk unless the value contains
         `Chunks`.
         """
-        plain = self.plain(value, type_)
-        try:
-            return (msgpack.packb(plain),)
-        except TypeError:  # msgpack cannot encode `Chunks`
-            return (*pack_in_chunks(plain),)
+        return _pack_parts(self.plain(value, type_))
+
+    def pack_plain(self, data: Any) -> bytes:
+        """Encode plain data as MessagePack."""
+        return b"".join(_pack_parts(data))
 
     def plain_converter(self, type_: Any) -> Callable[[Any], Any]:
         """Return a reusable function that converts values of one type to plain data."""
@@ -202,6 +211,19 @@ class Codec:
     def is_converted(self, type_: Any) -> bool:
         """True if a type has its own conversion or representation, so that its annotation says nothing about its data."""
         return any(each in self._values or each in self._forms for each in (type_, plain_type(type_)))
+
+    def has_name(self, member: Sort) -> bool:
+        """True if a member of a sort can be encoded."""
+        return member in self._names
+
+    def find_option(self, type_: Any, cls: type[Any]) -> Any:
+        """Return the alternative of a type that has the class `cls`, or None if such a value must be encoded whole."""
+        known = self._get_hooks(type_).options
+        if cls not in known:
+            options = [option for option in members(plain_type(type_)) if class_of(option) is cls]
+            is_plain = len(options) == 1 and not any(map(self.is_converted, (type_, *options)))
+            known[cls] = plain_type(options[0]) if is_plain else None
+        return known[cls]
 
     def form(self, type_: type[Any]) -> Representation[Any]:
         """Return the record type that a class is serialised as. By default this is the class itself."""
@@ -274,16 +296,17 @@ class Codec:
             self._generating.discard(key)
 
     def _plain_record_to_data(self, type_: Any) -> Callable[[Any], Any]:
-        fields = self.field_types(type_)
-        return lambda value: {name: self.plain(getattr(value, name), hint) for name, hint in fields.items()}
+        fields = [(name, self._get_hooks(hint)) for name, hint in self.field_types(type_).items()]
+        return lambda value: {name: hooks.to_data(getattr(value, name)) for name, hooks in fields}
 
     def _plain_record_from_data(self, type_: Any) -> Callable[[Any, Any], Any]:
-        cls, fields = get_origin(type_) or type_, self.field_types(type_)
+        fields = {name: self._get_hooks(hint) for name, hint in self.field_types(type_).items()}
+        build = builder_of(get_origin(type_) or type_)
 
         def from_data(data: Any, _: Any) -> Any:
             if require_type(dict, data).keys() != fields.keys():
                 raise ValueError(f"expected the fields {', '.join(fields)}")
-            return build(cls, {name: self.value(data[name], hint) for name, hint in fields.items()})
+            return build({name: hooks.from_data(data[name], hooks.kind) for name, hooks in fields.items()})
 
         return from_data
 
@@ -346,7 +369,7 @@ class Codec:
         return to_data
 
     def _union_from_data(self, type_: Any) -> Callable[[Any, Any], Any]:
-        by_name = {class_of(option).__name__: option for option in alternatives(type_)}
+        by_name = {class_of(option).__name__: self._get_hooks(option) for option in alternatives(type_)}
         optional = NoneType in get_args(type_)
 
         def from_data(data: Any, _: Any) -> Any:
@@ -359,9 +382,16 @@ class Codec:
                 raise ValueError(
                     f"there is no {name!r:.40} in this union: expected one of {', '.join(by_name)}"
                 )
-            return self._converter.structure(content, by_name[name])
+            return by_name[name].from_data(content, by_name[name].kind)
 
         return from_data
+
+
+def _pack_parts(data: Any) -> Sequence[bytes]:
+    try:
+        return (msgpack.packb(data),)
+    except TypeError:  # msgpack cannot encode `Chunks`
+        return (*pack_in_chunks(data),)
 
 
 def unpack_plain(packed: bytes) -> Any:
@@ -407,7 +437,12 @@ def is_plain_record(type_: Any) -> bool:
 
 def is_any_record(type_: Any) -> bool:
     """True if the type is a record of any kind: an attrs class, a dataclass or a named tuple."""
-    return is_record(type_) or is_plain_record(type_)
+    return _is_record_class(get_origin(type_) or type_)
+
+
+@memoize
+def _is_record_class(cls: Any) -> bool:
+    return is_record(cls) or is_plain_record(cls)
 
 
 def is_bag(type_: Any) -> bool:

@@ -75,6 +75,7 @@ class Host:
         self.peers_below: Callable[[int], Collection[str]] = lambda level: ()
         self._journal = journal
         self.node = node
+        node.keeps_states = not isinstance(journal, NullJournal)  # a journal reads the state after each step
         self.service = service
         self.metrics = NodeMetrics()
         self._archive = archive

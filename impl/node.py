@@ -64,17 +64,26 @@ class Step:
 
 
 @define
+class FieldChange:
+    """The patches that steps have applied to a field (`impl.storage.patches`), and whether they `replace` any content."""
+
+    patches: list[Any]
+    replaces: bool
+
+
+@define
 class Batch:
     """Steps that are written together, and the requests that the protocol refused.
 
     `forgotten` lists the instances whose records are deleted in the same write. The messages of the steps in
-    `early` may be sent during the write.
+    `early` may be sent during the write. A node that changes its states in place lists the `changes` of each field.
     """
 
     steps: list[Step] = Factory(list)
     refused: list[Input] = Factory(list)
     forgotten: Collection[Instance] = ()
     early: Sequence[Step] = ()
+    changes: dict[tuple[Instance, str], FieldChange] = Factory(dict)
 
 
 class Node:
@@ -86,6 +95,8 @@ class Node:
         self.states: dict[Instance, Any] = {}
         self.over: Container[Instance] = ()
         """Instances that the service has discarded. Late messages for them are dropped."""
+        self.keeps_states = True
+        """If False, a step may change the containers in the states of earlier steps, which saves a copy."""
         self._started: set[Instance] = set()  # since this node has started
         self.timers: set[tuple[Instance, Any]] = set()  # those that are set
         self._timer_versions: Counter[tuple[Instance, Any]] = Counter()
@@ -135,7 +146,7 @@ class Node:
                 return  # an earlier step has cancelled the timer, or set it again
             self.timers.remove(key)
         before = self.states[instance]
-        step = self._apply(before, event)
+        step = self._take_step(batch, instance, event)
         if step is None:
             batch.refused.append(input_)
             return
@@ -143,6 +154,10 @@ class Node:
         self.states[instance] = after
         self._set_timers(instance, effects)
         batch.steps.append(Step(instance, event, input_.caller, before, after, effects))
+
+    def _take_step(self, batch: Batch, instance: Instance, event: Event) -> Any:
+        """Return an instance's next state and the effects, or None if it refuses a request."""
+        return self._apply(self.states[instance], event)
 
     def _apply(self, state: Any, event: Event) -> Any:
         return self.protocol.step(self.me, state, event)

@@ -68,6 +68,13 @@ class Runners:
         return self.find(me, type(node)).request(node, command)
 
 
+def create_in_place_runner(model: Any, me: Any, state_class: type[Any]) -> Runner:
+    """Return a runner that neither copies nor converts fields, and so changes the containers of the state that it gets."""
+    parts = zip(parts_of(type(model)), list_running_classes(type(model)), strict=True)
+    part, running = next(pair for pair in parts if pair[0].state is state_class)
+    return Runner(model, me, part, running, converts=True, copies=False)
+
+
 class _WithoutFields:
     """A subclass that adds no field need not become a dataclass again, which takes milliseconds."""
 
@@ -76,11 +83,13 @@ class _WithoutFields:
 
 
 class Runner:
-    """The handlers of one node in one role. An exception leaves the given state unchanged."""
+    """The handlers of one node in one role. If it `copies` fields, the given state never changes."""
 
-    def __init__(self, model: Any, me: Any, part: Part, running: type[Any], *, converts: bool) -> None:
+    def __init__(
+        self, model: Any, me: Any, part: Part, running: type[Any], *, converts: bool, copies: bool = True
+    ) -> None:
         self._code, self._every, self._fixed = part.code, model.every, tuple(fixed_fields(part.code))
-        self._copiers, self._converters = _plan_fields(part.code, converts)
+        self._copiers, self._converters = _plan_fields(part.code, converts) if copies else ((), ())
         self._immutable = _list_immutable(tuple(each.code for each in parts_of(type(model))))
         nodes = model.every(NodeId)
         namespace = {
@@ -168,11 +177,15 @@ class Runner:
 
     def request(self, state: Any, command: Any) -> Step | None:
         """Handle a request. Return None if the node refuses it."""
+        step = self.serve(state, command)
+        return step if step[1] or step[0].__dict__ != state.__dict__ else None
+
+    def serve(self, state: Any, command: Any) -> Step:
+        """Run the handlers of a request, even if they change and send nothing."""
         cls = type(command)
         if cls not in self._servers:
             self._servers[cls] = self._list_calls("request", cls)
-        step = self._run(state, self._servers[cls], command if cls in self._immutable else seal(command))
-        return step if step[1] or step[0].__dict__ != state.__dict__ else None
+        return self._run(state, self._servers[cls], command if cls in self._immutable else seal(command))
 
     def _list_calls(self, kind: EventKind, cls: type[Any]) -> Calls:
         bases = (each for each in handled_types(self._code, kind) if issubclass(cls, each))

@@ -199,7 +199,7 @@ def with_copied_states(cls: type[Any]) -> type[Any]:
         def handle(model: Any, *arguments: Any) -> Any:
             if is_mutable:  # a message is hashable, like the one that a check takes from its network
                 arguments = *map(copy_value, arguments[:2]), *map(seal, arguments[2:])
-            result = handler(_find_original(model), *arguments)
+            result = handler(find_original(model), *arguments)
             if name not in STEPS:
                 return convert_state(result, model.every)
             match accept_step(result):
@@ -220,8 +220,10 @@ def with_copied_states(cls: type[Any]) -> type[Any]:
     return isolated
 
 
-def _find_original(model: Any) -> Any:
+def find_original(model: Any) -> Any:
     """Return a model without the wrappers, so that a handler which calls another one passes its own objects."""
+    if not hasattr(model, _ISOLATED):
+        return model
     if "_original" not in vars(model):
         cls = next(base for base in type(model).__mro__ if _ISOLATED in vars(base)).__base__
         vars(model)["_original"] = _with_constants(cls, model)

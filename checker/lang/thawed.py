@@ -252,18 +252,18 @@ def seal(value: Any) -> Any:
     return sealed
 
 
-_BUILT_IN: dict[type[Any], type[Any]] = {
-    Each: dict,
-    ThawedDict: dict,
-    ThawedSet: set,
-    ThawedFrozenSet: frozenset,
-    _SealedList: list,
-    _SealedDict: dict,
-    _SealedSet: set,
-}
+_BUILT_IN: dict[type[Any], type[Any]] = {}
 
-for _cls, _base in _BUILT_IN.items():
-    _cls.__name__ = _base.__name__  # for Python's own error messages
+
+def present_as(bases: dict[type[Any], type[Any]]) -> None:
+    """Let subclasses of the built-in collections pass for their bases, in `class_of` and in Python's error messages."""
+    _BUILT_IN.update(bases)
+    for cls, base in bases.items():
+        cls.__name__ = base.__name__
+
+
+present_as({Each: dict, ThawedDict: dict, ThawedSet: set, ThawedFrozenSet: frozenset})
+present_as({_SealedList: list, _SealedDict: dict, _SealedSet: set})
 
 
 def class_of(value: Any) -> type[Any]:

@@ -9,6 +9,7 @@
 
 When a sequence grows or is truncated at either end, or a table changes, only the changed items are written.
 Any other large field gets a patch for each change, and is written whole only when its patches have outgrown it.
+A field that only grows is never written whole again, if the node supplies the patches.
 The protocol's `recover` determines the state after a restart. A state may be stored as a different record
 type (`impl.codec.Representation`). This module is independent of how the records are stored.
 """
@@ -73,6 +74,8 @@ class Archive:
         }
         self._item_type = cache(lambda name: item_type(fields[name]))
         self._written: dict[Instance, Any] = {}
+        # A node's patches apply to its last written state, but not always to the one from the disk: `recover` may change it.
+        self._current: set[Instance] = set()
         self._first_positions: dict[tuple[Instance, str], int] = {}
         self._stored: dict[tuple[Instance, str], Stored] = {}  # of the fields that may get patches
         self._unfinished_keys: list[str] = []  # chunks of an unfinished field, deleted by the next write
@@ -138,7 +141,9 @@ class Archive:
 
     def may_change(self, batch: Batch) -> bool:
         """True if a batch may have changed durable state. Much cheaper than calling `changes`."""
-        return bool(batch.forgotten) or any(
+        if batch.forgotten or any(name in self._state_fields for _, name in batch.changes):
+            return True
+        return any(
             getattr(step.before, name) is not getattr(step.after, name)
             for step in batch.steps
             for name in self._state_fields
@@ -151,14 +156,20 @@ class Archive:
         for instance in batch.forgotten:
             changes.update(dict.fromkeys(self._release_keys(instance)))
             self._written.pop(instance, None)
+            self._current.discard(instance)
         for instance, state in latest_states(batch).items():
             after = self._form.to_record(state)
             before = self._written.get(instance, self._fresh)
             for name in self._fields:
                 old, new = getattr(before, name), getattr(after, name)
-                if old is not new:
+                change = batch.changes.get((instance, name))
+                if change and instance in self._current and name not in self._sequences:
+                    patch = patches.combine(change.patches)
+                    changes.update(self._patch_field((instance, name), new, patch, change.replaces))
+                elif old is not new:
                     changes.update(self._field_changes(instance, name, old, new))
             self._written[instance] = after
+            self._current.add(instance)
         return changes
 
     def _release_keys(self, instance: Instance) -> set[str]:
@@ -179,20 +190,29 @@ class Archive:
             return self._table_changes(name, key, old, new)
         if splitter := self._find_splitter(name, new):
             return {f"{key}/{piece}": packed for piece, packed in splitter.split(new, old).items()}
-        return {} if old == new else self._value_changes((instance, name), key, old, new)
+        field, codec = (instance, name), self._codec
+        if field not in self._stored and old != new:
+            return self._patch_field(field, new, None)
+        patch = patches.diff(
+            codec, old, new, self._fields[name], codec.plain
+        )  # equal dicts may differ in order
+        return {} if patch is None else self._patch_field(field, new, patch)
 
-    def _value_changes(self, field: tuple[Instance, str], key: str, old: Any, new: Any) -> Changes:
-        """Return a patch for a field, or the whole field if that is small or its patches take as much room."""
-        codec, hint = self._codec, self._fields[field[1]]
-        if (stored := self._stored.get(field)) and (
-            change := patches.diff(codec, old, new, hint, codec.plain)
-        ):
-            patch = codec.pack(change, Any)
-            if stored.patch_size + 2 * len(patch) < stored.size:
+    def _patch_field(
+        self, field: tuple[Instance, str], new: Any, patch: patches.Patch | None, replaces: bool = True
+    ) -> Changes:
+        """Return the record of a patch, or the whole field if that is small or its patches take as much room.
+
+        Only a patch that `replaces` something makes stored data obsolete, so no other causes a rewrite.
+        """
+        key, stored = f"{PREFIX}{field[0]}/{field[1]}", self._stored.get(field)
+        if stored and patch:
+            packed = self._codec.pack_plain(patch)
+            if not replaces or stored.patch_size + 2 * len(packed) < stored.size:
                 patch_key = f"{key}/+{len(stored.patch_keys):012}"
-                self._note_patch(field, patch_key, patch)
-                return {patch_key: patch}
-        packed, obsolete = codec.pack(new, hint), self._drop_patches(field)
+                self._note_patch(field, patch_key, packed)
+                return {patch_key: packed}
+        packed, obsolete = self._codec.pack(new, self._fields[field[1]]), self._drop_patches(field)
         self._note_whole(field, packed)
         return {**dict.fromkeys(obsolete), key: packed}
 

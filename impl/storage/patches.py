@@ -7,18 +7,23 @@ A patch is plain data in one of these forms:
     ["members", [DATA, …], [DATA, …]]    a set: the removed members, and the added ones
     ["fields", {NAME: PATCH}]            a record
     ["entries", [[KEY, PATCH], …]]       a map or a dict; the patch None removes the key
+    ["positions", [[INDEX, PATCH], …]]   a list: the items that changed where they are
+    ["each", [PATCH, …]]                 several patches, in order
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
+from itertools import groupby
+from operator import itemgetter
 from typing import Any, get_args
 
 from checker.lang import Map
-from checker.lang.hints import members
-from checker.lang.plain import build
-from impl.codec import Codec, class_of, is_any_record, plain_type
+from checker.lang.plain import build, hints_in
+from checker.lang.thawed import class_of
+from impl.codec import Codec, is_any_record
 
 Patch = list[Any]
 Encode = Callable[[Any, Any], Any]
@@ -30,7 +35,8 @@ def diff(codec: Codec, old: Any, new: Any, hint: Any, encode: Encode) -> Patch |
     """Return the patch from `old` to `new`, or None if nothing changed. Only the new parts are passed to `encode`."""
     if old is new:
         return None
-    shape = _shape_of(codec, new, hint) if type(old) is type(new) else None
+    cls = class_of(new)
+    shape = codec.find_option(hint, cls) if class_of(old) is cls else None
     parts = get_args(shape)
     if shape is not None and is_any_record(shape):
         fields = {
@@ -39,7 +45,7 @@ def diff(codec: Codec, old: Any, new: Any, hint: Any, encode: Encode) -> Patch |
             if (patch := diff(codec, getattr(old, name), getattr(new, name), field, encode))
         }
         return ["fields", fields] if fields else None
-    if parts and type(new) in (dict, Map):
+    if parts and cls in (dict, Map):
         if not _keeps_order(old, new):
             return ["value", encode(new, hint)]
         entries = [[encode(key, parts[0]), None] for key in old if key not in new] + [
@@ -48,26 +54,58 @@ def diff(codec: Codec, old: Any, new: Any, hint: Any, encode: Encode) -> Patch |
             if (patch := diff(codec, old.get(key, ...), value, parts[1], encode))
         ]
         return ["entries", entries] if entries else None
-    if type(old) is type(new) and old == new:
+    if parts and (cls is list or (cls is tuple and ... in parts)):
+        return diff_items(old, new, 0, parts[0], encode)
+    if class_of(old) is cls and old == new and not _reorders_keys([old], [new], hint):
         return None
-    if parts and (type(new) is list or (type(new) is tuple and ... in parts)):
-        cut = count_removed_prefix(old, new)
-        keep = common_prefix_length(old[cut:], new)
-        return ["items", cut, keep, [encode(item, parts[0]) for item in new[keep:]]]
-    if parts and type(new) in (set, frozenset):
+    if parts and cls in (set, frozenset):
         return ["members", *([encode(item, parts[0]) for item in group] for group in (old - new, new - old))]
     return ["value", encode(new, hint)]
 
 
+def diff_items(old: Items, new: Items, start: int, hint: Any, encode: Encode) -> Patch | None:
+    """Like `diff`, for two sequences of items of the type `hint` that are known to agree before `start`."""
+    cut = 0 if start else count_removed_prefix(old, new)
+    before, after = old[start + cut :], new[start:]
+    keep = common_prefix_length(before, after)
+    if keep and _reorders_keys(before[:keep], after[:keep], hint):
+        keep = 0
+    if not cut and keep == len(before) == len(after):
+        return None
+    return ["items", cut, start + keep, [encode(item, hint) for item in after[keep:]]]
+
+
+def _reorders_keys(old: Items, new: Items, hint: Any) -> bool:
+    """True if equal items may hold dicts whose keys are in different orders."""
+    return _has_dict(hint) and repr([*old]) != repr([*new])
+
+
+@cache
+def _has_dict(hint: Any) -> bool:
+    return any(cls is dict for cls, _, _ in hints_in(hint))
+
+
+def combine(patches: list[Patch]) -> Patch | None:
+    """Return one patch that has the effect of several, or None if there are none."""
+    return ["each", patches] if len(patches) > 1 else next(iter(patches), None)
+
+
 def apply(codec: Codec, value: Any, hint: Any, patches: Sequence[Patch]) -> Any:
-    """Apply patches in order, in time that is linear in the size of the value and of the patches."""
-    last = max((index for index, patch in enumerate(patches) if patch[0] == "value"), default=None)
-    if last is not None:
-        value, patches = codec.value(patches[last][1], hint), patches[last + 1 :]
-    if not patches:
-        return value
-    shape = _shape_of(codec, value, hint)
-    return APPLIERS[patches[0][0]](codec, value, shape, patches)
+    """Apply patches in order, and return the result. Lists, dicts and sets change in place, at the cost of the patches."""
+    if len(patches) == 1 and patches[0][0] == "value":
+        return codec.value(patches[0][1], hint)
+    for form, group in groupby(_flatten(patches), itemgetter(0)):
+        run = [*group]
+        if form == "value":
+            value = codec.value(run[-1][1], hint)
+        else:
+            value = APPLIERS[form](codec, value, codec.find_option(hint, type(value)), run)
+    return value
+
+
+def _flatten(patches: Sequence[Patch]) -> Iterator[Patch]:
+    for patch in patches:
+        yield from _flatten(patch[1]) if patch[0] == "each" else (patch,)
 
 
 def _apply_fields(codec: Codec, value: Any, shape: Any, patches: Sequence[Patch]) -> Any:
@@ -81,48 +119,55 @@ def _apply_fields(codec: Codec, value: Any, shape: Any, patches: Sequence[Patch]
 
 
 def _apply_items(codec: Codec, value: Any, shape: Any, patches: Sequence[Patch]) -> Any:
-    items, start = [*value], 0
+    items, start, hint = value if type(value) is list else [*value], 0, get_args(shape)[0]
     for _, cut, keep, added in patches:
         start += cut
-        items[start + keep :] = [codec.value(data, get_args(shape)[0]) for data in added]
-    return type(value)(items[start:])
+        items[start + keep :] = [codec.value(data, hint) for data in added]
+    if start:
+        del items[:start]
+    return items if items is value else type(value)(items)
+
+
+def _apply_positions(codec: Codec, value: Any, shape: Any, patches: Sequence[Patch]) -> Any:
+    for _, changes in patches:
+        for index, patch in changes:
+            value[index] = apply(codec, value[index], get_args(shape)[0], [patch])
+    return value
 
 
 def _apply_members(codec: Codec, value: Any, shape: Any, patches: Sequence[Patch]) -> Any:
-    items = {*value}
+    items = value if type(value) is set else {*value}
     for _, removed, added in patches:
         items -= {codec.value(data, get_args(shape)[0]) for data in removed}
         items |= {codec.value(data, get_args(shape)[0]) for data in added}
-    return type(value)(items)
+    return items if items is value else type(value)(items)
 
 
 def _apply_entries(codec: Codec, value: Any, shape: Any, patches: Sequence[Patch]) -> Any:
     key_type, value_type = get_args(shape)
-    items, pending = dict(value.items()), defaultdict[Any, list[Patch]](list)
+    items = value if type(value) is dict else dict(value.items())
+    pending = defaultdict[Any, list[Patch]](list)
     for _, entries in patches:
         for data, patch in entries:
             key = codec.value(data, key_type)
             if patch is None:
                 del items[key]
+                pending.pop(key, None)
             else:
                 items.setdefault(key, None)
                 pending[key].append(patch)
-    return type(value)({key: apply(codec, item, value_type, pending[key]) for key, item in items.items()})
+    for key, changes in pending.items():
+        items[key] = apply(codec, items[key], value_type, changes)
+    return items if items is value else type(value)(items)
 
 
 APPLIERS = {
     "fields": _apply_fields,
     "items": _apply_items,
+    "positions": _apply_positions,
     "members": _apply_members,
     "entries": _apply_entries,
 }
-
-
-def _shape_of(codec: Codec, value: Any, hint: Any) -> Any:
-    """Return the alternative of a type that a value belongs to, or None if the value must be encoded whole."""
-    options = [option for option in members(plain_type(hint)) if class_of(option) is type(value)]
-    is_plain = len(options) == 1 and not any(map(codec.is_converted, (hint, *options)))
-    return plain_type(options[0]) if is_plain else None
 
 
 def _keeps_order(old: Any, new: Any) -> bool:

@@ -122,10 +122,10 @@ def test_restart_restores_any_sequence_of_changes(seed):
 def test_node_reads_back_only_the_new_item(monkeypatch):
     node = CheckedNode(TYPES, Node(1), lambda *args, **fields: None)
     node.handle([Input("", Request("a")), Input("", Request("b"))])
-    packed, pack = [], TYPES.codec.pack
-    monkeypatch.setattr(TYPES.codec, "pack", lambda value, hint: (packed.append(value), pack(value, hint))[1])
+    packed, plain = [], TYPES.codec.plain
+    monkeypatch.setattr(TYPES.codec, "plain", lambda value, hint: packed.append(value) or plain(value, hint))
     node.handle([Input("", Request("c")), Input("", Request(4))])
-    assert (packed, node.failures, node.states[""].nested) == (["c", (), 4], 1, Inner(("a", "b", "c")))
+    assert (packed, node.failures, node.states[""].nested) == (["c", 4], 1, Inner(("a", "b", "c")))
 
 
 def test_patch_keeps_the_order_of_an_equal_dict():

@@ -12,12 +12,15 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.lang import NodeProtocol, Start
+from checker.lang import NodeProtocol, Request, Start, tracked
 from checker.lang.errors import CallError
+from checker.lang.plain import build
 from impl.codec import Malformed
 from impl.countdowns import DEFAULT_TICK_S, TimedNode
 from impl.monitoring.logs import Log, RepeatFilter
-from impl.node import Batch, Event, Input
+from impl.node import Batch, Event, FieldChange, Input, Instance
+from impl.services.generic.exact_types import ExactType
+from impl.services.generic.in_place import InPlaceState
 from impl.services.generic.notation import format_value
 from impl.services.generic.types import Types
 from impl.storage.patches import diff
@@ -50,6 +53,7 @@ class CheckedNode(TimedNode):
         self._log = log
         self._repeats = RepeatFilter()
         self._reads_back = reads_back
+        self._exact_types: dict[int, ExactType] = {}  # by the id() of a type, because hashing a union is slow
 
     def try_starting(self) -> None:
         """Compute the first step after booting and after a crash, and raise an exception if either fails."""
@@ -89,15 +93,13 @@ class CheckedNode(TimedNode):
         try:
             step = super()._apply(state, event)
         except Exception as error:
-            frame = traceback.extract_tb(error.__traceback__)[-1]
-            where = f"{frame.filename}:{frame.lineno}, in {frame.name}"
-            raise StepError(f"{type(error).__name__}: {error} ({where})") from error
+            raise _explain_exception(error) from error
         match step:
             case None:
                 return None
             case (after, tuple(effects)) if type(after) is type(state):
                 self._check_state(after, state)
-                self._check(effects, self._types.effects, "the tuple of effects")
+                self._check_effects(effects)
                 return step
         raise StepError(f"a handler must return the state and a tuple of effects, not {step!r:.200}")
 
@@ -107,14 +109,77 @@ class CheckedNode(TimedNode):
             old = ... if before is None else getattr(before, name)  # `...` differs from every value
             new = getattr(state, name)
             if self._reads_back and new is not old:
-                diff(self._types.codec, old, new, hint, partial(self._check, what=f"the field `{name}`"))
+                diff(self._types.codec, old, new, hint, partial(self._encode, field=name))
 
-    def _check(self, value: Any, hint: Any, what: str) -> None:
+    def _encode(self, value: Any, hint: Any, field: str = "") -> Any:
+        """Return the plain data of a part of a field, or else of the effects. Raises `StepError` unless it reads back."""
         codec = self._types.codec
         try:
-            if self._reads_back and codec.unpack(codec.pack(value, hint), hint) != value:
+            data = codec.plain(value, hint)
+            if not self._is_exact(value, hint) and codec.unpack(codec.pack_plain(data), hint) != value:
                 raise Malformed("it would be read back as another value")
         except Exception as error:
+            what = f"the field `{field}`" if field else "the tuple of effects"
             raise StepError(
                 f"{what} does not match its type: {value!r:.200} ({type(error).__name__}: {error})"
             ) from error
+        return data
+
+    def _check_effects(self, effects: tuple[Any, ...]) -> None:
+        if self._reads_back and not self._is_exact(effects, self._types.effects):
+            self._encode(effects, self._types.effects)
+
+    def _is_exact(self, value: Any, hint: Any) -> bool:
+        if id(hint) not in self._exact_types:
+            self._exact_types[id(hint)] = ExactType(self._types.codec, hint)
+        return self._exact_types[id(hint)].accepts(value)
+
+
+class InPlaceNode(CheckedNode):
+    """A node of a node class, whose steps cost what they touch."""
+
+    def __init__(self, types: Types, me: Any, log: Log, *, tick_s: float = DEFAULT_TICK_S) -> None:
+        super().__init__(types, me, log, tick_s=tick_s)
+        self._latest: dict[Instance, tuple[Any, InPlaceState]] = {}
+
+    def copy_state(self, instance: Instance) -> Any:
+        """Return an instance's state in a form that later steps do not change."""
+        fields = self._find_fields(instance)
+        return build(type(self.states[instance]), {x: fields.read(x, copies=True) for x in self._fields})
+
+    def _find_fields(self, instance: Instance) -> InPlaceState:
+        state = self.states[instance]
+        if instance not in self._latest or self._latest[instance][0] is not state:
+            self._latest[instance] = state, InPlaceState(self._types, self.me, state, self._encode)
+        return self._latest[instance][1]
+
+    def _take_step(self, batch: Batch, instance: Instance, event: Event) -> Any:
+        before, fields = self.states[instance], self._find_fields(instance)
+        try:
+            effects = tuple(fields.run(event))
+            changes = fields.find_changes()
+            self._check_effects(effects)
+        except Exception as error:
+            fields.discard()
+            if isinstance(error, StepError):
+                raise
+            raise _explain_exception(error) from error
+        if isinstance(event, Request) and not effects and fields.has_equal_values(changes):
+            fields.discard() if changes else fields.commit({})
+            return None
+        fields.commit(changes)
+        after = object.__new__(type(before))
+        vars(after).update(vars(before))
+        for name, change in changes.items():
+            vars(after)[name] = fields.read(name, copies=self.keeps_states)
+            total = batch.changes.setdefault((instance, name), FieldChange([], replaces=False))
+            total.patches += change.patches
+            total.replaces |= change.replaces
+        self._latest[instance] = after, fields
+        return after, effects
+
+
+def _explain_exception(error: Exception) -> StepError:
+    """Return the error for a step that has raised an exception, with the last line outside the tracked containers."""
+    frame = [x for x in traceback.extract_tb(error.__traceback__) if x.filename != tracked.__file__][-1]
+    return StepError(f"{type(error).__name__}: {error} ({frame.filename}:{frame.lineno}, in {frame.name})")

@@ -12,7 +12,8 @@ from checker.lang import NodeProtocol
 from checker.lang.errors import CallError, suggestion
 from checker.lang.hints import type_arguments
 from checker.lang.node_class import list_periods
-from checker.lang.node_handlers import parts_of
+from checker.lang.node_handlers import list_running_classes, parts_of
+from checker.lang.node_steps import find_original
 from checker.lang.protocol import N
 from impl.codec import Codec, Conversion, Names
 from impl.countdowns import DEFAULT_TICK_S
@@ -20,7 +21,7 @@ from impl.host import Host
 from impl.http.application import application
 from impl.monitoring.metrics import STARTS, Vitals
 from impl.services.assembly import Assembly, NodeConfig
-from impl.services.generic.node import CheckedNode
+from impl.services.generic.node import CheckedNode, InPlaceNode
 from impl.services.generic.notation import format_value
 from impl.services.generic.request_ids import RequestIds
 from impl.services.generic.routes import Gateway
@@ -68,13 +69,11 @@ def assemble_protocol(
     """
     types = build_types(protocol, config, conversions or {})
     schema = types.schema()
-    node = CheckedNode(
-        types,
-        config.member(_find_node_sort(protocol)),
-        config.log,
-        reads_back=reads_back,
-        tick_s=config.tick or DEFAULT_TICK_S,
-    )
+    me, tick_s = config.member(_find_node_sort(protocol)), config.tick or DEFAULT_TICK_S
+    if list_running_classes(type(find_original(protocol))) and reads_back and not (keyed or conversions):
+        node: CheckedNode = InPlaceNode(types, me, config.log, tick_s=tick_s)
+    else:
+        node = CheckedNode(types, me, config.log, reads_back=reads_back, tick_s=tick_s)
     if ids := RequestIds(types):
         id_of = ids.id_of
     service = service_class(types, keyed=keyed, id_of=id_of)

@@ -50,6 +50,7 @@ class Types:
         self.state, self.message, self.timer, self.command, self.reply = (bound[p] for p in (S, M, T, C, R))
         self._constants = constants_of(protocol)
         self._conversions = conversions
+        self._fields: dict[Any, dict[str, Any]] = {}
         self._extensions = RecordSubstitutions(type(protocol))
         sorts = [sort for sort in sort_sizes(type(protocol), self._constants) if sort not in conversions]
         names = {member: repr(member) for sort in sorts for member in protocol.every(sort)}
@@ -58,6 +59,11 @@ class Types:
 
     def fields(self, record: Any) -> dict[str, Any]:
         """Return the field types of a record, as they apply in this protocol, which may have extended them."""
+        if record not in self._fields:
+            self._fields[record] = self._read_fields(record)
+        return self._fields[record]
+
+    def _read_fields(self, record: Any) -> dict[str, Any]:
         record = self.state if record is get_origin(self.state) else record
         cls, hints = get_origin(record) or record, field_hints_of(record)
         owners = {name: owner for owner in reversed(cls.__mro__) for name in own_annotations(owner)}

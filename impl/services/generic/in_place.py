@@ -1,0 +1,231 @@
+"""Runs the steps of a node class in place, so that each costs what it touches and not the size of the state.
+
+The node holds its fields twice, and the two share everything that is immutable. Handlers change the *live* fields, whose
+containers record where (`checker.lang.tracked`). The *stored* fields still have the state before the step, so comparing
+the two at those places gives a patch for each field. A step takes effect by applying its patches to the stored fields,
+just as a restart would. The live fields are then made equal to those again, which also undoes any aliasing. To drop a
+step, they are copied anew from the stored ones.
+
+`tests/impl/test_in_place.py` compares the states and effects with those of the simulator and the checker.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import partial
+from itertools import islice
+from typing import Any, get_args
+
+from checker.lang import Receive, Request, Timeout
+from checker.lang.node_handlers import parts_of
+from checker.lang.node_runner import Step, create_in_place_runner
+from checker.lang.node_steps import copy_value, find_converter, find_original
+from checker.lang.plain import build, is_mutable_hint
+from checker.lang.thawed import class_of
+from checker.lang.tracked import TRACKED, Tracked, TrackedDict, TrackedList, can_track
+from impl.codec import Codec, is_any_record
+from impl.node import Event, FieldChange
+from impl.services.generic.types import Types
+from impl.storage import patches
+from impl.storage.patches import Encode, Patch
+
+ABSENT = ...
+"""The old value at a new key. It differs from every value."""
+SCALARS = frozenset({int, bool, str})
+"""Most changes are to these, which need no conversion and have no parts."""
+
+
+class Shape:
+    """A declared type, with what is needed to copy and compare its values."""
+
+    def __init__(self, codec: Codec, hint: Any) -> None:
+        self.hint, self.is_mutable, self.convert = hint, is_mutable_hint(hint), find_converter(hint)
+        self._codec = codec
+        self._parts: dict[type[Any], dict[str, Shape]] = {}
+
+    def find_parts(self, cls: type[Any]) -> dict[str, Shape]:
+        """Return the shapes of a record's fields, or of a container's `key` and `item`. Any other value has none."""
+        if cls not in self._parts:
+            option, hints = self._codec.find_option(self.hint, cls), {}
+            if option is not None and cls in TRACKED:
+                hints = {"key": get_args(option)[0], "item": get_args(option)[-1]}
+            elif option is not None and is_any_record(option):
+                hints = self._codec.field_types(option)
+            self._parts[cls] = {name: Shape(self._codec, hint) for name, hint in hints.items()}
+        return self._parts[cls]
+
+
+class InPlaceState:
+    """The state of one node. Call `run`, then `find_changes`, then either `commit` or `discard`."""
+
+    def __init__(self, types: Types, me: Any, state: Any, encode: Callable[..., Any]) -> None:
+        """`encode(value, hint, field=name)` returns a value's plain data, and raises an exception if it does not fit its type."""
+        model, self._codec = find_original(types.protocol), types.codec
+        self._runner = create_in_place_runner(model, me, type(state))
+        self._every = model.every
+        self._tracks = can_track(part.code for part in parts_of(type(model)))
+        self._shapes = {name: Shape(types.codec, hint) for name, hint in types.fields(type(state)).items()}
+        self._encoders: dict[str, Encode] = {name: partial(encode, field=name) for name in self._shapes}
+        self._live = object.__new__(type(state))
+        self._stored = {name: _copy(getattr(state, name), shape) for name, shape in self._shapes.items()}
+        self._touched: list[str] = []  # the fields that the last step may have changed
+        self._replaces = False  # whether the current field has lost any of its content
+        self.discard()
+
+    def run(self, event: Event) -> list[Any]:
+        """Run the handlers of an event on the live fields, and return their effects."""
+        step: Step
+        match event:
+            case Receive():
+                step = self._runner.receive(self._live, event.sender, event.message)
+            case Request():
+                step = self._runner.serve(self._live, event.command)
+            case Timeout():
+                step = self._runner.timeout(self._live, event.timer)
+            case _:
+                step = self._runner.start(self._live)
+        self._live, effects = step
+        return effects
+
+    def find_changes(self) -> dict[str, FieldChange]:
+        """Return the changes of the last step, by field."""
+        changes, stored, self._touched = {}, self._stored, []
+        for name, new in vars(self._live).items():
+            if new is not stored[name] and not _is_untouched(new, stored[name]):
+                self._touched.append(name)
+                self._replaces = False
+                patch = self._diff(stored[name], new, self._shapes[name], self._encoders[name])
+                if patch is not None:
+                    changes[name] = FieldChange([patch], self._replaces)
+        return changes
+
+    def has_equal_values(self, changes: Mapping[str, FieldChange]) -> bool:
+        """True if the step has changed at most the order of keys."""
+        return all(getattr(self._live, name) == self._stored[name] for name in changes)
+
+    def commit(self, changes: Mapping[str, FieldChange]) -> None:
+        """Let the step take effect."""
+        stored, live = self._stored, vars(self._live)
+        for name, change in changes.items():
+            stored[name] = patches.apply(self._codec, stored[name], self._shapes[name].hint, change.patches)
+        for name in self._touched:
+            live[name] = self._refresh(live[name], stored[name], self._shapes[name])
+
+    def discard(self) -> None:
+        """Drop the step. This copies all containers, which is acceptable for a mistake in the spec."""
+        shapes = self._shapes.items()
+        vars(self._live).update({name: _copy(self._stored[name], x, self._tracks) for name, x in shapes})
+
+    def read(self, name: str, *, copies: bool) -> Any:
+        """Return a stored field. Unless it `copies`, later steps may change the result."""
+        return _copy(self._stored[name], self._shapes[name]) if copies else self._stored[name]
+
+    def _diff(self, old: Any, new: Any, shape: Shape, encode: Encode) -> Patch | None:
+        """Like `patches.diff`, but it reads only the touched parts of a container that is based on `old`."""
+        if new is old:
+            return None
+        if type(new) is type(old) and type(new) in SCALARS:
+            self._replaces |= new != old
+            return None if new == old else ["value", encode(new, shape.hint)]
+        parts = shape.find_parts(type(old)) if shape.is_mutable else {}
+        if isinstance(new, Tracked) and new.base is old and parts:
+            if isinstance(new, TrackedList):
+                return self._diff_list(old, new, parts["item"], encode)
+            if isinstance(new, TrackedDict):
+                return self._diff_dict(old, new, parts, encode)
+            return self._diff_set(old, new, parts["item"], encode)
+        if parts and type(new) is type(old) and type(old) not in TRACKED:
+            pairs = ((x, self._diff(getattr(old, x), getattr(new, x), parts[x], encode)) for x in parts)
+            fields = {name: patch for name, patch in pairs if patch}
+            return ["fields", fields] if fields else None
+        patch = patches.diff(self._codec, old, shape.convert(new, self._every), shape.hint, encode)
+        self._replaces |= patch is not None and old is not ABSENT
+        return patch
+
+    def _diff_list(self, old: list[Any], new: TrackedList, item: Shape, encode: Encode) -> Patch | None:
+        indices = [index for index in new.touched if index < new.start]
+        changed = [[i, patch] for i in indices if (patch := self._diff(old[i], new[i], item, encode))]
+        result: list[Patch] = [["positions", changed]] if changed else []
+        tail = patches.diff_items(
+            old, new, new.start, item.hint, lambda value, hint: encode(item.convert(value, self._every), hint)
+        )
+        if tail is not None:
+            self._replaces |= new.start < len(old)
+            result.append(tail)
+        return patches.combine(result)
+
+    def _diff_dict(
+        self, old: dict[Any, Any], new: TrackedDict, parts: Mapping[str, Shape], encode: Encode
+    ) -> Patch | None:
+        removed = [key for key in new.removed if key in old]
+        present = [key for key in new.touched if key in new]
+        kept = {key: old[key] for key in present if key in old and key not in new.removed}
+        added = [*islice(reversed(new), len(present) - len(kept))][::-1]  # new keys are last, in their order
+        self._replaces |= bool(removed)
+        entries = [[encode(key, parts["key"].hint), None] for key in removed] + [
+            [encode(key, parts["key"].hint), patch]
+            for key in (*kept, *added)
+            if (patch := self._diff(kept.get(key, ABSENT), new[key], parts["item"], encode))
+        ]
+        return ["entries", entries] if entries else None
+
+    def _diff_set(self, old: set[Any], new: Any, item: Shape, encode: Encode) -> Patch | None:
+        removed = [encode(each, item.hint) for each in new.touched if each in old and each not in new]
+        added = [encode(each, item.hint) for each in new.touched if each in new and each not in old]
+        self._replaces |= bool(removed)
+        return ["members", removed, added] if removed or added else None
+
+    def _refresh(self, live: Any, stored: Any, shape: Shape) -> Any:
+        """Return a live value for a stored one, which reuses the untouched parts of `live`."""
+        if not shape.is_mutable:
+            return stored
+        cls = type(stored)
+        parts = shape.find_parts(cls)
+        if parts and type(live) is cls and cls not in TRACKED:
+            return build(
+                cls, {x: self._refresh(getattr(live, x), getattr(stored, x), parts[x]) for x in parts}
+            )
+        if not (parts and isinstance(live, Tracked) and live.base is stored):
+            return _copy(stored, shape, self._tracks)
+        if isinstance(live, TrackedList):
+            for index in [index for index in live.touched if index < live.start]:
+                list.__setitem__(live, index, self._refresh(live[index], stored[index], parts["item"]))
+            tail = slice(live.start, None)
+            list.__setitem__(live, tail, _copy_items(stored[tail], parts["item"], self._tracks))
+        elif isinstance(live, TrackedDict):
+            for key in [key for key in live.touched if key in stored]:
+                dict.__setitem__(live, key, self._refresh(live[key], stored[key], parts["item"]))
+        live.reset(stored)
+        return live
+
+
+def _is_untouched(live: Any, stored: Any) -> bool:
+    if not isinstance(live, Tracked) or live.base is not stored or live.touched:
+        return False
+    return not isinstance(live, TrackedList) or live.start == len(live) == len(stored)
+
+
+def _copy(value: Any, shape: Shape, tracks: bool = False) -> Any:
+    """Copy the mutable parts of a value. If it `tracks`, each container in the copy is based on its original."""
+    if not shape.is_mutable:
+        return value
+    cls = class_of(value)
+    parts = shape.find_parts(cls)
+    if not parts:
+        return copy_value(value)
+    if cls not in TRACKED:
+        return build(cls, {name: _copy(getattr(value, name), part, tracks) for name, part in parts.items()})
+    item, content = parts["item"], value
+    if cls is list:
+        content = _copy_items(value, item, tracks)
+    elif cls is dict and item.is_mutable:
+        content = {key: _copy(each, item, tracks) for key, each in value.items()}
+    if not tracks:
+        return cls(content)
+    container = TRACKED[cls][item.is_mutable](content)
+    container.reset(value)
+    return container
+
+
+def _copy_items(items: list[Any], shape: Shape, tracks: bool) -> list[Any]:
+    return [_copy(item, shape, tracks) for item in items] if shape.is_mutable else items
