@@ -53,7 +53,15 @@ class Nemesis:
             if self._wipe:
                 self._upcoming += [self.wipes] * len(self._upcoming)
             self._rng.shuffle(self._upcoming)
-        fault, victim = self._upcoming.pop(), self._rng.choice([*self._cluster.nodes])
+        self._inject(self._upcoming.pop())
+
+    def kill_unless_killed(self) -> None:
+        """Kill and restart a node, unless that has already happened. A short run may end before its first kill."""
+        if not any(fault.startswith(self.kills.__name__) for fault in self.done):
+            self._inject(self.kills)
+
+    def _inject(self, fault: Callable[[str], None]) -> None:
+        victim = self._rng.choice([*self._cluster.nodes])
         self.done.append(f"{fault.__name__.replace('_', ' ')} {victim}")
         fault(victim)
 

@@ -134,6 +134,9 @@ def _inject_faults(
             report(f"{now - began:.0f} of {seconds:.0f} s: {done}")
         nemesis.strike()
         check_all_running(folder)
+    if not stopped():
+        nemesis.kill_unless_killed()
+        check_all_running(folder)
 
 
 def create_links(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], ProxyLink]:
