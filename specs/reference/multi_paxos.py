@@ -93,6 +93,7 @@ class Server(BaseNode, replies=Chosen):
         self.follow(self.promised + 1)
         self.role, self.promises, self.reported = "candidate", {self.me}, list(self.accepted)
         self.broadcast(Prepare(self.promised))
+        self.lead_if_promised()
 
     @on_message
     def promise(self, m: Prepare, proposer: NodeId) -> None:
@@ -103,18 +104,21 @@ class Server(BaseNode, replies=Chosen):
 
     @on_message
     def count_promise(self, m: Promise, acceptor: NodeId) -> None:
-        """With a majority, a candidate leads. In each slot it must propose the highest reported command again (P2c)."""
         if m.ballot == self.promised and self.role == "candidate":
             self.promises.add(acceptor)
             self.reported = [
                 self.highest(m, slot) for slot in range(max(len(self.reported), len(m.accepted)))
             ]
-            if self.is_majority(self.promises):
-                self.accepted = [Proposal(self.promised, old.command) for old in self.reported]
-                self.role, self.reported = "leader", []
-                self.next_slot = {peer: 0 for peer in self.peers}
-                self.cancel_timer("election")
-                self.set_timer("heartbeat")
+            self.lead_if_promised()
+
+    def lead_if_promised(self) -> None:
+        """With a majority, a candidate leads. In each slot it must propose the highest reported command again (P2c)."""
+        if self.is_majority(self.promises):
+            self.accepted = [Proposal(self.promised, old.command) for old in self.reported]
+            self.role, self.reported = "leader", []
+            self.next_slot = {peer: 0 for peer in self.peers}
+            self.cancel_timer("election")
+            self.set_timer("heartbeat")
 
     def highest(self, m: Promise, slot: int) -> Proposal:
         """Return the proposal with the highest ballot that has been reported for a slot."""
@@ -130,16 +134,27 @@ class Server(BaseNode, replies=Chosen):
     def write(self, command: Write) -> None:
         """A leader may propose any command in a slot for which nothing was reported. It replies once that is chosen."""
         if self.role == "leader":
+            slot = len(self.accepted)
             self.accepted.append(Proposal(self.promised, command))
+            for peer in self.peers:
+                if self.next_slot[peer] == slot:
+                    self.send_next_slot(peer)
+            if not self.peers:  # a single server is a majority
+                self.chosen = slot + 1
+                self.reply(Chosen(command.id, slot, command))
 
     @on_timer
     def heartbeat(self) -> None:
-        """Phase 2a. A leader sends each acceptor its next slot, again and again, until that is accepted."""
+        """A leader repeats each proposal until it is accepted."""
         self.set_timer("heartbeat")
         for peer in self.peers:
-            slot = self.next_slot[peer]
-            command = self.accepted[slot].command if slot < len(self.accepted) else None
-            self.send(peer, Accept(self.promised, slot, command, self.chosen))
+            self.send_next_slot(peer)
+
+    def send_next_slot(self, peer: NodeId) -> None:
+        """Phase 2a. An acceptor gets a slot as soon as it has accepted the one before."""
+        slot = self.next_slot[peer]
+        command = self.accepted[slot].command if slot < len(self.accepted) else None
+        self.send(peer, Accept(self.promised, slot, command, self.chosen))
 
     @on_message
     def accept(self, m: Accept, leader: NodeId) -> None:
@@ -162,6 +177,8 @@ class Server(BaseNode, replies=Chosen):
                 self.chosen += 1
                 command = self.accepted[m.slot].command
                 self.reply(Chosen(command.id, m.slot, command))
+            if m.slot + 1 < len(self.accepted):
+                self.send_next_slot(acceptor)
 
 
 State = SystemState[Server]

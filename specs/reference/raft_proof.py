@@ -89,7 +89,7 @@ class ReferenceRaftProof(ReferenceRaft, System[Server, History]):
             | {
                 Led(term, i, e)
                 for i, e in enumerate(log)
-                if before.commit_index <= i == after.commit_index - 1
+                if before.commit_index <= i < after.commit_index and e.term == term
             },
         )
 

@@ -9,10 +9,13 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from quorate import NodeId, Reply, Send
 
 from checker.cli.app import group
+from checker.lang.node_runner import Runners
 from impl.cluster import local
 from impl.cluster.client import Client
+from specs.reference import multi_paxos, raft
 from tests.conftest import ROOT
 
 NODES = ("n1", "n2", "n3")
@@ -119,3 +122,67 @@ def test_two_phase_commit_keeps_every_decision(cluster):
     assert all(decisions("n1")[reply["transaction"]] == reply["commit"] for reply in replies)
     for node in NODES:
         wait_for(lambda node=node: decisions(node).get(replies[0]["transaction"]))
+
+
+class Network:
+    """Three servers of a log. Messages arrive in rounds, and no timer fires unless the test says so."""
+
+    def __init__(self, model):
+        self.runners, self.nodes = Runners(model), sorted(model.every(NodeId), key=repr)
+        self.states = {me: model.boot(me) for me in self.nodes}
+        self.in_flight, self.replies, self.down = [], [], set()
+
+    def step(self, me, handler, *arguments):
+        self.states[me], effects = getattr(self.runners, handler)(me, self.states[me], *arguments)
+        self.in_flight += [(x.to, me, x.message) for x in effects if isinstance(x, Send)]
+        self.replies += [x.value for x in effects if isinstance(x, Reply)]
+
+    def settle(self):
+        """Deliver all messages, and return the number of rounds."""
+        for rounds in range(5000):
+            if not self.in_flight:
+                return rounds
+            arriving, self.in_flight = self.in_flight, []
+            for to, sender, message in arriving:
+                if to not in self.down:
+                    self.step(to, "receive", sender, message)
+        raise AssertionError("the servers never stop sending")
+
+
+@pytest.mark.parametrize(
+    ("model", "write", "log", "max_rounds"),
+    [
+        (raft.ReferenceRaft(nodes=3), raft.Write, "log", 60),
+        (multi_paxos.MultiPaxos(nodes=3), multi_paxos.Write, "accepted", 1300),
+    ],
+    ids=["raft", "multi_paxos"],
+)
+@pytest.mark.parametrize("new_leader", [0, 1])
+def test_a_log_replicates_and_catches_up_without_heartbeats(model, write, log, max_rounds, new_leader):
+    network = Network(model)
+    first, _, laggard = network.nodes
+    network.step(first, "timeout", "election")
+    network.settle()
+    network.down = {laggard}
+    for number in range(600):
+        network.step(first, "request", write(number, "x"))
+    assert network.settle() <= max_rounds
+    assert [reply.id for reply in network.replies] == [*range(600)]
+    network.down, leader = set(), network.nodes[new_leader]
+    if new_leader:
+        network.step(leader, "timeout", "election")
+        network.settle()
+    network.step(leader, "timeout", "heartbeat")
+    assert network.settle() <= max_rounds
+    assert getattr(network.states[laggard], log) == getattr(network.states[leader], log)
+
+
+def test_raft_answers_each_entry_that_one_acknowledgement_commits():
+    network = Network(raft.ReferenceRaft(nodes=3))
+    leader, follower, _ = network.nodes
+    network.step(leader, "timeout", "election")
+    network.settle()
+    for number in range(3):
+        network.step(leader, "request", raft.Write(number, "x"))
+    network.step(leader, "receive", follower, raft.AppendReply(1, True, 3))
+    assert [(reply.id, reply.index) for reply in network.replies] == [(0, 1), (1, 2), (2, 3)]
