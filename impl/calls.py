@@ -31,11 +31,12 @@ class Refused(Exception):
     """Raised when a request is rejected or times out.
 
     `done` is False if the request had no effect, and None if the outcome is unknown. `instead` is the URL to
-    redirect to.
+    redirect to, and `why` tells the client the reason.
     """
 
-    def __init__(self, *, done: bool | None, instead: str | None = None) -> None:
+    def __init__(self, *, done: bool | None, instead: str | None = None, why: str = "") -> None:
         super().__init__()
+        self.why = why
         self.done = done
         self.instead = instead
 

@@ -53,6 +53,7 @@ class AsyncStore:
         await self.close()
 
     close = _in_thread(Store.close)
+    request = _in_thread(Store.request)
     get = _in_thread(Store.get)
     entry = _in_thread(Store.entry)
     put = _in_thread(Store.put)

@@ -36,7 +36,7 @@ from impl.cluster import local, settings
 from impl.cluster.client import Endpoints, error_message, is_unknown_path
 from impl.coroutines import run_blocking
 from impl.http.names import quote_name
-from impl.services.registry import KEY_VALUE
+from impl.services.registry import KEY_VALUE, SPEC
 from impl.services.store.client import StoreClient
 from impl.services.store.json_values import value_from_json
 from impl.services.store.watch_client import Watching
@@ -83,13 +83,13 @@ def connect(
     timeout: float = 10,
     node: str | None = None,
 ) -> Store:
-    """Return a client for the store in a cluster's folder, or at the comma-separated URLs of its nodes.
+    """Return a client for the store or the spec in a cluster's folder, or for a store at the comma-separated URLs of its nodes.
 
     URLs need the cluster's `token`, and for HTTPS the path of its `authority.pem`. Each request is retried for
     `timeout` seconds. No node is contacted until the first request. With `node`, only that node of the folder is.
 
     Raises:
-        StoreError: if the folder holds no store.
+        StoreError: if the folder holds neither a store nor a spec.
         ValueError: if the arguments do not fit the target.
     """
     if isinstance(target, str) and "://" in target:
@@ -106,7 +106,7 @@ def connect(
         raise ValueError("`token` and `authority` are for URLs: a cluster's folder contains both")
     with TranslatedErrors():
         cluster = settings.read(Path(target))
-        if cluster.service not in KEY_VALUE:
+        if cluster.service not in (*KEY_VALUE, SPEC):
             raise StoreError(
                 f"the cluster in {target} runs `{cluster.service}`, and this client needs keys or counters, as in a `store`"
             )
@@ -124,11 +124,12 @@ class Store:
     raise `StoreUnavailable`, or `StoreError` if the request is invalid or the store is full.
 
     Other services, such as `zab`, have their own guarantees. They offer at most `get`, `put`, `delete` and `list`, or `add`
-    and `counter`, and a write whose outcome is unknown is not retried.
+    and `counter`, and a write whose outcome is unknown is not retried. A cluster that runs a spec offers only `request`.
     """
 
     def __init__(self, client: StoreClient) -> None:
         self._client = client
+        self._types: dict[type[Any], Any] = {}  # for each class of request
         self._bytes = StoreKeys[bytes](self, bytes, bytes)
         self._integers = StoreKeys(self, encode_integer, decode_integer)
         self._vectors = StoreKeys(self, encode_vector, decode_vector)
@@ -142,6 +143,24 @@ class Store:
     def close(self) -> None:
         """Close the connections of the calling process."""
         self._client.close()
+
+    # -- a spec's own requests --
+
+    @TranslatedErrors()
+    def request(self, request: object) -> Any:
+        """Send a request of the spec that the cluster runs, and return its reply, or None if the spec has no replies.
+
+        A request that a node refuses goes to the next node. One that may have taken effect is never sent again.
+
+        Raises:
+            StoreUnavailable: if no node accepts the request in time, or with `outcome_unknown` if no reply comes.
+            StoreError: if the request is invalid, or its handler fails.
+        """
+        from impl.client.spec_requests import find_types, send_request  # loads the language
+
+        if type(request) not in self._types:
+            self._types[type(request)] = find_types(self._client, type(request))
+        return send_request(self._client, self._types[type(request)], request)
 
     # -- keys --
 

@@ -6,7 +6,7 @@ import os
 import ssl
 import threading
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from errno import ECONNREFUSED
 from functools import partial
@@ -84,9 +84,9 @@ class Client:
         if node is None and endpoints.service in NODE_BOUND:
             self.node = next(iter(endpoints.urls))
         self.service = endpoints.service
-        self._folder = None if isinstance(folder, Endpoints) else folder
+        self.folder = None if isinstance(folder, Endpoints) else folder
         # Fixed endpoints may name only some of the nodes.
-        self._votes = self._folder is not None and self.service in {"store", "failover", "paxos", *ON_ZAB}
+        self._votes = self.folder is not None and self.service in {"store", "failover", "paxos", *ON_ZAB}
         self._cleanup: PerProcess[ExitStack] = PerProcess(ExitStack)
         self._lock = PerProcess(threading.Lock)  # guards changes to the list of nodes
         self._thread = threading.local()
@@ -118,11 +118,11 @@ class Client:
         Returns True if the files have changed.
         """
         stamps = self._current_stamps()
-        if self._folder is None or stamps == self._stamps:
+        if self.folder is None or stamps == self._stamps:
             return False
         self._stamps = stamps
         with suppress(CallError, OSError):  # a file is still being copied; retry when it changes again
-            endpoints = read_endpoints(self._folder)
+            endpoints = read_endpoints(self.folder)
             # A different cluster has different revisions, and may have given this session id to another
             # client.
             if self._cluster and endpoints.identity == self._cluster and self.node in {None, *endpoints.urls}:
@@ -131,13 +131,13 @@ class Client:
 
     def _current_stamps(self) -> list[tuple[int, ...]]:
         """Return the version stamps of the files that may change while a client is running."""
-        if self._folder is None:
+        if self.folder is None:
             return []
-        return [files.stamp(self._folder / name) for name in (settings.FILE, files.AUTHORITY, files.TOKEN)]
+        return [files.stamp(self.folder / name) for name in (settings.FILE, files.AUTHORITY, files.TOKEN)]
 
     def _describe_file(self, name: str, argument: str) -> str:
         """Name a credential in a message: its file, or the argument that supplied it."""
-        return f"{argument}=" if self._folder is None else str(self._folder / name)
+        return f"{argument}=" if self.folder is None else str(self.folder / name)
 
     def _configure(self, endpoints: Endpoints) -> None:
         """Switch to these endpoints. Existing connections stay open, since a response may still be streaming."""
@@ -197,13 +197,14 @@ class Client:
         again: bool = True,
         newer: bool = False,
         stream: bool = False,
+        is_refusal: Callable[[httpx.Response], bool] = lambda response: False,
         **request: Any,
     ) -> httpx.Response:
         """Send a request to each node in turn until one answers. The next request starts with that node.
 
         With `again=False`, a request that may have taken effect is not retried. `newer` marks a path or field that
         older versions lack, so their refusal causes a failover. With `stream`, the caller must read and close a
-        successful response.
+        successful response. `is_refusal` recognises further responses after which another node should be tried.
 
         Raises:
             Unanswered: if no node has answered in time, or if the outcome is unknown.
@@ -229,11 +230,12 @@ class Client:
             else:
                 refused.clear()
                 earlier = newer and (is_unknown_path(response) or _appends_slash(response))
-                if response.status_code < 500 and response.status_code != 307 and not earlier:
+                had_no_effect = response.status_code in {307, 503} or earlier or is_refusal(response)
+                if response.status_code < 500 and not had_no_effect:
                     if STAY_HEADER in response.headers:  # fixed endpoints do not tell the service
                         self._stay_at(first)
                     return response
-                maybe_done |= response.status_code not in {307, 503} and not earlier
+                maybe_done |= not had_no_effect
                 if earlier:
                     outdated.add(self._name_of(first))
                 elif response.status_code == 504:
@@ -312,8 +314,8 @@ class Client:
         return (
             len(refused) == len(self._order)
             and time.monotonic() > max(refused.values()) + ABSENT_S
-            and self._folder is not None
-            and all(local.running(self._folder, name) is None for name in self.urls)
+            and self.folder is not None
+            and all(local.running(self.folder, name) is None for name in self.urls)
         )
 
     def _follow_redirect(self, answer: httpx.Response) -> str:
@@ -357,7 +359,7 @@ class Client:
         if proxy_error and not reachable:  # otherwise the proxy works, and a node behind it does not
             return f"no node answers: {proxy_error}"
         silent = [name for name, row in statuses.items() if row["role"] == SILENT]
-        failures = local.explain_failures(self._folder, silent) if self._folder else []
+        failures = local.explain_failures(self.folder, silent) if self.folder else []
         if not tls_errors and self.node:
             return failures[0] if failures else f"{self.node} {'runs' if reachable else SILENT}"
         if not tls_errors:

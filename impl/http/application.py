@@ -182,7 +182,7 @@ async def handle_refusal(request: Request, error: Exception) -> Response:
         )
     if error.instead is None:
         return JSONResponse(
-            {"error": "not done: retry the request, on another node if the error persists"},
+            {"error": f"not done: {error.why or 'retry the request, on another node if the error persists'}"},
             503,
             {"Retry-After": "1"},
         )

@@ -48,7 +48,8 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
         CallError, SpecError: if the spec cannot be loaded, or cannot run.
     """
     spec = spec or load_protocol(config.folder, config.spec.name)
-    return assemble_protocol(instantiate_protocol(spec, config.spec.constants, len(config.nodes)), config)
+    protocol = instantiate_protocol(spec, config.spec.constants, len(config.nodes))
+    return assemble_protocol(protocol, config, concurrent=True)
 
 
 @frozen

@@ -29,7 +29,13 @@ def format_value(value: Any) -> str:
         entries = value.content if isinstance(value, Table) else value
         pairs = (f"{format_value(key)}: {format_value(entries[key])}" for key in sorted(entries, key=order))
         return f"{{{', '.join(pairs)}}}"
-    if isinstance(value, frozenset | Bag):
+    if isinstance(value, dict):
+        return f"{{{', '.join(f'{format_value(key)}: {format_value(item)}' for key, item in value.items())}}}"
+    if isinstance(value, list):
+        return f"[{', '.join(map(format_value, value))}]"
+    if isinstance(value, set) and not value:
+        return "set()"
+    if isinstance(value, set | frozenset | Bag):
         items = sorted(value.elements() if isinstance(value, Bag) else value, key=order)
         return f"{{{', '.join(map(format_value, items))}}}"
     if isinstance(value, tuple):
@@ -82,7 +88,7 @@ def _convert(types: Types, node: ast.expr, hint: Any) -> Any:
     elif is_any_record(cls):
         if _name_of(node) == cls.__name__:
             return _convert_record(types, node, plain_type(hint))
-    elif cls in (tuple, frozenset, Bag, Map):
+    elif cls in (tuple, list, frozenset, set, Bag, Map, dict):
         if (value := _convert_collection(types, node, cls, arguments)) is not None:
             _, limit = types.limits(hint)
             if limit is None or (value.total() if cls is Bag else len(value)) <= limit:
@@ -103,7 +109,8 @@ def _convert(types: Types, node: ast.expr, hint: Any) -> Any:
 
 def _name_of(node: ast.expr) -> str:
     """Return `Create` for both `Create()` and `Create`."""
-    return ast.unparse(node.func if isinstance(node, ast.Call) else node)
+    name = node.func if isinstance(node, ast.Call) else node
+    return name.id if isinstance(name, ast.Name) else ast.unparse(name)
 
 
 def _user_fields(types: Types, record: Any) -> dict[str, Any]:
@@ -133,13 +140,15 @@ def _convert_collection(types: Types, node: ast.expr, cls: Any, arguments: tuple
     """Return the collection that an expression denotes, or None if it has the wrong shape."""
     if isinstance(node, ast.Call) and _name_of(node) == cls.__name__ and len(node.args) <= 1:
         node = node.args[0] if node.args else ast.Tuple([])
-    if cls is Map:
+    if cls in (Map, dict):
         if not isinstance(node, ast.Dict):
             return None
         keys = [_convert(types, key, arguments[0]) for key in node.keys if key is not None]
-        if len(keys) != len(node.values) or sorted(keys, key=order) != types.values(arguments[0]):
+        if len(keys) != len(node.values) or (
+            cls is Map and sorted(keys, key=order) != types.values(arguments[0])
+        ):
             return None
-        return Map(zip(keys, (_convert(types, value, arguments[1]) for value in node.values), strict=True))
+        return cls(zip(keys, (_convert(types, value, arguments[1]) for value in node.values), strict=True))
     if isinstance(node, ast.Dict) and not node.keys:
         node = ast.Tuple([])
     if not isinstance(node, ast.Tuple | ast.List | ast.Set):

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import json
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Any, Never
 from weakref import WeakValueDictionary
 
@@ -21,7 +23,7 @@ from impl.http.application import ExactRoute, Resource, value_response
 from impl.http.requests import query_parameters, read_json_object
 from impl.network.messages import INSTANCE
 from impl.node import Instance
-from impl.services.generic.node import Failed
+from impl.services.generic.node import Failed, InPlaceNode
 from impl.services.generic.notation import format_type, format_value, parse_value
 from impl.services.generic.request_ids import RequestIds
 from impl.services.generic.service import ACCEPTED, Ambiguous, ProtocolService
@@ -31,6 +33,8 @@ QUEUE_S = 2.5
 """Seconds that a request waits for its turn. With `REPLY_S`, this stays below the timeout of clients."""
 REPLY_S = 2.0
 """Seconds that an accepted request waits for its reply. One that needs no turn gets `QUEUE_S` more."""
+MAX_REQUESTS = 1000
+"""Maximum number of requests in progress at a node. It refuses further ones at once."""
 MAX_TIMERS = 1000
 """Number of running timers at which a node starts no new instance. Without a quorum, each would retry for ever."""
 REPLICA = "/v1/replica"
@@ -53,6 +57,7 @@ class Gateway:
         self.service = service
         self._types = service.types
         self._ids = ids
+        self._in_progress = 0
         self._turns: WeakValueDictionary[Instance, asyncio.Lock] = WeakValueDictionary()
         self.routes = [
             ExactRoute("/v1/requests", Resource(post=self.post_request)),
@@ -76,33 +81,54 @@ class Gateway:
 
     async def _submit(self, instance: Instance, command: Any) -> Any:
         """Submit a command when it is this client's turn. Returns the reply, `ACCEPTED`, `Ambiguous` or `Failed`."""
-        turn = asyncio.Lock() if self._concurrent else self._turns.setdefault(instance, asyncio.Lock())
+        if self._in_progress >= MAX_REQUESTS:
+            raise Refused(
+                done=False,
+                why=f"the node is overloaded, with {MAX_REQUESTS} requests in progress; retry later",
+            )
+        self._in_progress += 1
+        try:
+            if self._concurrent:
+                return await self._wait_for_reply(instance, command, REPLY_S + QUEUE_S)
+            async with self._take_turn(instance):
+                return await self._wait_for_reply(instance, command, REPLY_S)
+        finally:
+            self._in_progress -= 1
+
+    @asynccontextmanager
+    async def _take_turn(self, instance: Instance) -> AsyncIterator[None]:
+        turn = self._turns.setdefault(instance, asyncio.Lock())
         try:
             await asyncio.wait_for(turn.acquire(), QUEUE_S)
         except TimeoutError:
-            raise Refused(done=False) from None
+            raise Refused(
+                done=False, why="the node serves one client at a time, and is busy; retry later"
+            ) from None
         try:
-            node = self.host.node
-            is_backlogged = instance not in node.states and len(node.timers) >= MAX_TIMERS
-            if self.host.halted or not self.host.has_room() or is_backlogged:
-                raise Refused(done=False)
-            pending = Pending(lambda: self.service.redirect(instance))
-            caller = submit(self.host, instance, command, pending)
-            try:
-                timeout = REPLY_S + QUEUE_S if self._concurrent else REPLY_S
-                return await asyncio.wait_for(pending.future, timeout)
-            except Refused as error:
-                if error.done is None:
-                    raise
-                raise Declined(done=False, instead=error.instead) from None
-            except TimeoutError:
-                if self.service.give_up(instance, command, caller):
-                    return ACCEPTED
-                raise Refused(done=None) from None
-            finally:
-                caller.detach()
+            yield
         finally:
             turn.release()
+
+    async def _wait_for_reply(self, instance: Instance, command: Any, seconds: float) -> Any:
+        node = self.host.node
+        is_backlogged = instance not in node.states and len(node.timers) >= MAX_TIMERS
+        if self.host.halted or not self.host.has_room() or is_backlogged:
+            raise Refused(done=False)
+        pending = Pending(lambda: self.service.redirect(instance))
+        caller = submit(self.host, instance, command, pending)
+        try:
+            async with asyncio.timeout(seconds):
+                return await pending.future
+        except Refused as error:
+            if error.done is None:
+                raise
+            raise Declined(done=False, instead=error.instead) from None
+        except TimeoutError:
+            if self.service.give_up(instance, command, caller):
+                return ACCEPTED
+            raise Refused(done=None) from None
+        finally:
+            caller.detach()
 
     async def post_request(self, request: Request) -> Response:
         """
@@ -169,24 +195,37 @@ class Gateway:
           422:
           503:
         """
-        instance, types = self._instance(request), self._types
-        state = self.service.settled.get(instance)
+        instance = self._instance(request)
+        state = (await self._copy_settled()).get(instance)
         if state is None:
             raise HTTPException(404, "no such instance") if self.service.keyed else Refused(done=False)
+        replies = [reply for source, reply in self.service.undelivered if source == instance]
+        # A large state takes longer than the peers wait for a heartbeat.
+        return await asyncio.to_thread(self._format_state, state, replies)
+
+    def _format_state(self, state: Any, undelivered: list[Any]) -> Response:
+        names = [name for name in field_names(type(state)) if name != ROLES]
         return JSONResponse(
             {
                 "member": repr(self.host.node.me),
-                "state": self._to_json(state, types.state),
-                "text": {
-                    name: format_value(getattr(state, name))
-                    for name in field_names(type(state))
-                    if name != ROLES
-                },
-                "undelivered": [
-                    format_value(reply) for source, reply in self.service.undelivered if source == instance
-                ],
+                "state": self._to_json(state, self._types.state),
+                "text": {name: format_value(getattr(state, name)) for name in names},
+                "undelivered": [*map(format_value, undelivered)],
             }
         )
+
+    async def _copy_settled(self) -> dict[Instance, Any]:
+        """Return the states as of a write, in a form that later steps do not change."""
+        node, settled = self.host.node, self.service.settled
+        if not isinstance(node, InPlaceNode):
+            return dict(settled)
+        pending = Pending(lambda: None)
+        self.service.when_settled(lambda: pending.answer({name: node.copy_state(name) for name in settled}))
+        try:
+            states: dict[Instance, Any] = await asyncio.wait_for(pending.future, QUEUE_S)
+        except TimeoutError:
+            raise Refused(done=False) from None
+        return states
 
     def require_states(self) -> None:
         """Raise `Refused` if the node has not loaded its states yet, or has halted."""
@@ -201,7 +240,10 @@ class Gateway:
     async def get_replica(self, request: Request) -> Response:
         """Serve the states of all instances as MessagePack."""
         hint = dict[str, self._types.state]  # type: ignore[name-defined]  # a computed type
-        return value_response(await asyncio.to_thread(self._types.codec.pack, self.read_settled(), hint))
+        self.require_states()
+        return value_response(
+            await asyncio.to_thread(self._types.codec.pack, await self._copy_settled(), hint)
+        )
 
     def _instance(self, request: Request) -> Instance:
         instance = query_parameters(request, "instance").get("instance", "")

@@ -50,7 +50,8 @@ class Waiting:
 class ProtocolService(Service):
     """Runs one instance of a protocol, or with `keyed` one for each name that a client or a peer uses.
 
-    `settled` holds the state of each instance as of the last write.
+    `settled` holds the state of each instance as of the last write. If the node changes its states in place, that is
+    true only in a callback of `when_settled`.
     """
 
     def __init__(
@@ -66,6 +67,7 @@ class ProtocolService(Service):
         self._unanswered: Counter[Instance] = Counter()
         self._after_write: list[Callable[[], None]] = []
         self._unused: set[Instance] = set()
+        self._is_ahead = False  # whether steps have changed `settled` in place, and are not written yet
 
     def redirect(self, instance: Instance) -> str | None:
         """Return the URL of the node that a refused client should try, if the service knows one."""
@@ -80,6 +82,10 @@ class ProtocolService(Service):
                 self._unanswered[key.removeprefix(PREFIX)] = int(records[key])
         return [Input(name, Start()) for name in (node.states if self.keyed else [""])]
 
+    def when_settled(self, callback: Callable[[], None]) -> None:
+        """Call a function as soon as `settled` has only what is on the disk."""
+        self._after_write.append(callback) if self._is_ahead else callback()
+
     def give_up(self, instance: Instance, command: Any, caller: Caller) -> bool:
         """Stop waiting for a reply. Returns True if the request has taken effect durably."""
         slot = self._slot(instance, command)
@@ -93,6 +99,7 @@ class ProtocolService(Service):
 
     def records(self, batch: Batch) -> Changes:
         """Decide who gets each reply of a batch. Returns the counts of unanswered requests that have changed."""
+        self._is_ahead = bool(batch.changes)
         before = {step.instance: self._unanswered[step.instance] for step in batch.steps}
         if self.keyed and before:
             batch.forgotten = self._unused - {*before}
@@ -155,7 +162,7 @@ class ProtocolService(Service):
             del self.settled[instance]
         for refused in batch.refused:
             refused.caller.refuse(done=False)
-        due, self._after_write = self._after_write, []
+        due, self._after_write, self._is_ahead = self._after_write, [], False
         for notify in due:
             notify()
         return ()
