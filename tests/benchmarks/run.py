@@ -4,8 +4,8 @@
                                    [--against COMMIT] [--output FILE] [--page docs/performance.md]
 
 The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `inference`, `liveness`, `processes`, `coroutines`, `postgres`,
-`network`, `larger-bounds`, `rechecks`, `changes`, `variants`, `slowdowns`, `histories`, `stores`, `catch-up` and
-`reference`.  By default all are measured.
+`network`, `larger-bounds`, `rechecks`, `changes`, `variants`, `slowdowns`, `histories`, `stores`, `running-raft`,
+`catch-up` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -43,6 +43,7 @@ from tests.benchmarks import (
     processes,
     rechecks,
     reference_engine,
+    running_raft,
     slowdowns,
     stores,
     table,
@@ -74,6 +75,7 @@ SECTIONS = (
     "slowdowns",
     "histories",
     "stores",
+    "running-raft",
     "catch-up",
     "reference",
 )
@@ -292,6 +294,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from recorded(runs, cache, quick=quick)
         case "stores":
             yield from stores.section(cache, runs=runs, quick=quick)
+        case "running-raft":
+            yield from running_raft.section(cache, runs=runs, quick=quick)
         case "catch-up":
             yield from catch_up.section(cache, runs=runs, quick=quick)
         case "reference":

@@ -54,6 +54,7 @@ class Store:
     port: int
     tls: ssl.SSLContext | None
     put: Callable[[str, bytes], bytes]  # the request for a key and a value
+    acknowledgement: bytes = b""  # what the body of a response must contain
 
     def own_writes(self, client: int) -> Iterator[bytes]:
         """The requests of a client that writes its own key again and again."""
@@ -77,7 +78,8 @@ async def writes(
         writer.write(next(requests))
         headers = (await reader.readuntil(b"\r\n\r\n")).lower()
         assert b" 200 " in headers[:15], headers
-        await reader.readexactly(int(headers.partition(b"content-length: ")[2].partition(b"\r")[0]))
+        body = await reader.readexactly(int(headers.partition(b"content-length: ")[2].partition(b"\r")[0]))
+        assert store.acknowledgement in body, body
         took.append(time.perf_counter() - began)
     writer.close()
 
@@ -244,7 +246,7 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
                     for store in (theirs, own):
                         found[store.name].append(asyncio.run(load(store, clients, seconds)))
                 lines += [
-                    _row([security, str(clients), name], served, found[theirs.name])
+                    format_row([security, str(clients), name], served, found[theirs.name])
                     for name, served in found.items()
                 ]
             if tls:
@@ -260,7 +262,7 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     ]
 
 
-def _row(which: list[str], served: Sequence[Served], theirs: Sequence[Served]) -> str:
+def format_row(which: list[str], served: Sequence[Served], theirs: Sequence[Served]) -> str:
     ratios = [one.per_s / other.per_s for one, other in zip(served, theirs, strict=True)]
     cells = [
         *which,
