@@ -26,7 +26,7 @@ from checker.lang.node_class import (
 )
 from checker.lang.node_handlers import Part, fixed_fields, list_running_classes, parts_of
 from checker.lang.node_steps import Converter, copy_value, find_converter, may_convert
-from checker.lang.plain import is_mutable_hint
+from checker.lang.plain import hints_in, is_mutable_hint
 from checker.lang.protocol import CancelTimer, Reply, Send, SetTimer
 from checker.lang.thawed import seal
 
@@ -91,6 +91,8 @@ class Runner:
         self._code, self._every, self._fixed = part.code, model.every, tuple(fixed_fields(part.code))
         self._copiers, self._converters = _plan_fields(part.code, converts) if copies else ((), ())
         self._immutable = _list_immutable(tuple(each.code for each in parts_of(type(model))))
+        if not copies:  # a `set` field that is sent in place of a frozenset would change after the step
+            self._immutable -= {x for x in self._immutable if any(y is frozenset for y, _, _ in hints_in(x))}
         nodes = model.every(NodeId)
         namespace = {
             "__slots__": ("_effects",),

@@ -4,37 +4,52 @@ Invariant: a tracked container equals its `base`, except at the keys in `touched
 that is itself mutable can change without its container's knowledge. A deep container therefore counts every item that it
 hands out as touched.
 
-Some code goes past the methods of a subclass, as `heapq` does. `can_track` tells whether a node class may contain any.
+Some code goes past the methods of a subclass, as `heapq` does. `find_bypass` looks for it, so that such a node class gets Python's own containers.
 """
 
 from __future__ import annotations
 
+import ast
 import inspect
-import re
 import sys
 from collections.abc import Callable, Collection, Iterable
+from pathlib import Path
 from typing import Any
 
 from checker.lang.thawed import class_of, present_as
 
-_BYPASS = re.compile(r"heapq|__class__|\btype\(|\b(list|dict|set)\s*\.(?!fromkeys)\w")
-_TRUSTED = {*sys.stdlib_module_names, "attr", "attrs", "checker", "quorate"}
+_TRUSTED = {*sys.stdlib_module_names, "attr", "attrs", "checker", "quorate", "typing_extensions"}
 
 
-def can_track(classes: Iterable[type[Any]]) -> bool:
-    """True if neither the modules of these classes, nor those that they use, can tell a tracked container from Python's."""
-    modules = [*{inspect.getmodule(base) for cls in classes for base in cls.__mro__}]
+def find_bypass(classes: Iterable[type[Any]]) -> str | None:
+    """Describe a line that could tell a tracked container from Python's, in the modules that these classes use."""
+    modules = [*dict.fromkeys(inspect.getmodule(base) for cls in classes for base in cls.__mro__)]
     for module in modules:  # the list grows
-        if module is not None and module.__name__.partition(".")[0] in _TRUSTED:
+        if module is None:
+            return "the source of a class is not available"
+        if module.__name__.partition(".")[0] in _TRUSTED:
             continue
-        try:
-            text = inspect.getsource(module)  # type: ignore[arg-type]  # None raises TypeError
-        except (OSError, TypeError):
-            return False
-        if _BYPASS.search(text):
-            return False
+        if file := getattr(module, "__file__", None):
+            try:
+                tree = ast.parse(Path(file).read_bytes())
+            except (OSError, SyntaxError, ValueError):
+                return f"the source of `{module.__name__}` is not available"
+            for node in filter(_is_bypass, ast.walk(tree)):
+                return f"{file}:{getattr(node, 'lineno', 1)} has `{ast.unparse(node):.60}`"
         modules += {*map(inspect.getmodule, vars(module).values())} - {None, *modules}
-    return True
+    return None
+
+
+def _is_bypass(node: ast.AST) -> bool:
+    match node:
+        case ast.alias("heapq") | ast.ImportFrom("heapq"):
+            return True
+        case ast.Attribute(ast.Name("list" | "dict" | "set"), method):  # as in `list.append(items, item)`
+            return method != "fromkeys"
+        case ast.Compare(left, _, comparators):  # as in `type(items) is list`
+            operands = [x for each in (left, *comparators) for x in getattr(each, "elts", [each])]
+            return any(isinstance(x, ast.Name) and x.id in ("list", "dict", "set") for x in operands)
+    return False
 
 
 class Tracked:
@@ -98,7 +113,10 @@ class TrackedList(Tracked, list[Any]):
     def __setitem__(self, index: Any, value: Any) -> None:
         positions, length = self._locate(index), len(self)
         super().__setitem__(index, value)
-        self.touched.update(positions) if len(self) == length else self._shift(positions)
+        if len(self) == length:
+            self.touched.update(positions)
+        else:
+            self._shift(positions)
 
     def __delitem__(self, index: Any) -> None:
         self._shift(self._locate(index))
@@ -223,7 +241,7 @@ def _touching_member(method: Callable[..., Any]) -> Any:
     return call
 
 
-def _touching_operands(method: Callable[..., Any]) -> Any:
+def _touching_operands(method: Any) -> Any:
     def call(self: Any, *operands: Any) -> Any:
         groups = [each if isinstance(each, Collection) else [*each] for each in operands]
         self.touched.update(*groups)

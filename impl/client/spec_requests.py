@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
-from itertools import chain
 from pathlib import Path
 from typing import Any, Never
 
@@ -23,32 +22,28 @@ from impl.services.generic.from_spec import load_protocol
 from impl.services.generic.notation import format_type, format_value
 from impl.services.generic.setup import build_types
 from impl.services.generic.types import Types
-from impl.services.registry import SPEC
 from impl.storage.journal import decode_bytes
 
 
-def find_types(client: Client, request_class: type[Any]) -> Types:
-    """Return the types of the cluster's protocol, as the program that has this class of request has imported them.
+def find_types(folder: Path, request_class: type[Any]) -> Types:
+    """Return the types of a cluster's protocol, as the program that has this class of request has imported them.
 
     The nodes run their own copy of the spec. Its classes are not those of the caller, who could not match on its replies.
     """
-    if client.folder is None or client.service != SPEC:
-        raise StoreError("`request` needs the folder of a cluster from `quorate cluster init --service SPEC`")
-    cluster = settings.read(client.folder)
-    config = build_node_config(client.folder, cluster, next(iter(cluster.nodes)))
+    cluster = settings.read(folder)
+    config = build_node_config(folder, cluster, next(iter(cluster.nodes)))
     name = config.spec.name.rpartition(":")[2]
     imported = (cls for cls in _list_subclasses(NodeProtocol) if cls.__name__ == name)
-    for cls in chain(imported, _load_lazily(client.folder, config.spec.name)):
-        if request_class in _list_request_classes(cls):
-            return build_types(
-                instantiate_protocol(cls, config.spec.constants, len(config.nodes)), config, {}
-            )
-    types = build_types(instantiate_protocol(cls, config.spec.constants, len(config.nodes)), config, {})
-    forms = "no requests" if types.command is Never else format_type(types, types.command)
-    raise StoreError(
-        f"`{request_class.__qualname__}` is not a request of `{cls.__name__}`, which takes {forms}. "
-        "Import the class of the request from the spec's file."
-    )
+    spec = next((cls for cls in imported if _takes(cls, request_class)), None)
+    spec = spec or load_protocol(folder, config.spec.name)
+    types = build_types(instantiate_protocol(spec, config.spec.constants, len(config.nodes)), config, {})
+    if not _takes(spec, request_class):
+        forms = "no requests" if types.command is Never else format_type(types, types.command)
+        raise StoreError(
+            f"`{request_class.__module__}.{request_class.__qualname__}` is not a request of `{spec.__name__}`, which takes {forms}. "
+            "Import the class of the request from the spec's file."
+        )
+    return types
 
 
 def _list_subclasses(cls: type[Any]) -> Iterator[type[Any]]:
@@ -57,12 +52,8 @@ def _list_subclasses(cls: type[Any]) -> Iterator[type[Any]]:
         yield from _list_subclasses(subclass)
 
 
-def _load_lazily(folder: Path, name: str) -> Iterator[type[Any]]:
-    yield load_protocol(folder, name)
-
-
-def _list_request_classes(protocol: type[Any]) -> list[Any]:
-    return [*map(class_of, members(plain_type(type_arguments(protocol, NodeProtocol).get(C))))]
+def _takes(protocol: type[Any], request_class: type[Any]) -> bool:
+    return request_class in map(class_of, members(plain_type(type_arguments(protocol, NodeProtocol).get(C))))
 
 
 def send_request(client: Client, types: Types, request: Any) -> Any:

@@ -114,7 +114,9 @@ def connect(
             local.select_nodes(cluster, [node])
         elif cluster.service == "causal-store":
             node = next(iter(cluster.nodes))  # another node may lack this client's writes
-        return Store(StoreClient(Path(target), timeout, node))
+        return Store(
+            StoreClient(Path(target), timeout, node), Path(target) if cluster.service == SPEC else None
+        )
 
 
 class Store:
@@ -127,8 +129,9 @@ class Store:
     and `counter`, and a write whose outcome is unknown is not retried. A cluster that runs a spec offers only `request`.
     """
 
-    def __init__(self, client: StoreClient) -> None:
-        self._client = client
+    def __init__(self, client: StoreClient, spec_folder: Path | None = None) -> None:
+        """`spec_folder` is the cluster's folder, if it runs a spec."""
+        self._client, self._spec_folder = client, spec_folder
         self._types: dict[type[Any], Any] = {}  # for each class of request
         self._bytes = StoreKeys[bytes](self, bytes, bytes)
         self._integers = StoreKeys(self, encode_integer, decode_integer)
@@ -158,8 +161,12 @@ class Store:
         """
         from impl.client.spec_requests import find_types, send_request  # loads the language
 
+        if self._spec_folder is None:
+            raise StoreError(
+                "`request` needs the folder of a cluster from `quorate cluster init --service SPEC`"
+            )
         if type(request) not in self._types:
-            self._types[type(request)] = find_types(self._client, type(request))
+            self._types[type(request)] = find_types(self._spec_folder, type(request))
         return send_request(self._client, self._types[type(request)], request)
 
     # -- keys --

@@ -84,9 +84,9 @@ class Client:
         if node is None and endpoints.service in NODE_BOUND:
             self.node = next(iter(endpoints.urls))
         self.service = endpoints.service
-        self.folder = None if isinstance(folder, Endpoints) else folder
+        self._folder = None if isinstance(folder, Endpoints) else folder
         # Fixed endpoints may name only some of the nodes.
-        self._votes = self.folder is not None and self.service in {"store", "failover", "paxos", *ON_ZAB}
+        self._votes = self._folder is not None and self.service in {"store", "failover", "paxos", *ON_ZAB}
         self._cleanup: PerProcess[ExitStack] = PerProcess(ExitStack)
         self._lock = PerProcess(threading.Lock)  # guards changes to the list of nodes
         self._thread = threading.local()
@@ -118,11 +118,11 @@ class Client:
         Returns True if the files have changed.
         """
         stamps = self._current_stamps()
-        if self.folder is None or stamps == self._stamps:
+        if self._folder is None or stamps == self._stamps:
             return False
         self._stamps = stamps
         with suppress(CallError, OSError):  # a file is still being copied; retry when it changes again
-            endpoints = read_endpoints(self.folder)
+            endpoints = read_endpoints(self._folder)
             # A different cluster has different revisions, and may have given this session id to another
             # client.
             if self._cluster and endpoints.identity == self._cluster and self.node in {None, *endpoints.urls}:
@@ -131,13 +131,13 @@ class Client:
 
     def _current_stamps(self) -> list[tuple[int, ...]]:
         """Return the version stamps of the files that may change while a client is running."""
-        if self.folder is None:
+        if self._folder is None:
             return []
-        return [files.stamp(self.folder / name) for name in (settings.FILE, files.AUTHORITY, files.TOKEN)]
+        return [files.stamp(self._folder / name) for name in (settings.FILE, files.AUTHORITY, files.TOKEN)]
 
     def _describe_file(self, name: str, argument: str) -> str:
         """Name a credential in a message: its file, or the argument that supplied it."""
-        return f"{argument}=" if self.folder is None else str(self.folder / name)
+        return f"{argument}=" if self._folder is None else str(self._folder / name)
 
     def _configure(self, endpoints: Endpoints) -> None:
         """Switch to these endpoints. Existing connections stay open, since a response may still be streaming."""
@@ -314,8 +314,8 @@ class Client:
         return (
             len(refused) == len(self._order)
             and time.monotonic() > max(refused.values()) + ABSENT_S
-            and self.folder is not None
-            and all(local.running(self.folder, name) is None for name in self.urls)
+            and self._folder is not None
+            and all(local.running(self._folder, name) is None for name in self.urls)
         )
 
     def _follow_redirect(self, answer: httpx.Response) -> str:
@@ -359,7 +359,7 @@ class Client:
         if proxy_error and not reachable:  # otherwise the proxy works, and a node behind it does not
             return f"no node answers: {proxy_error}"
         silent = [name for name, row in statuses.items() if row["role"] == SILENT]
-        failures = local.explain_failures(self.folder, silent) if self.folder else []
+        failures = local.explain_failures(self._folder, silent) if self._folder else []
         if not tls_errors and self.node:
             return failures[0] if failures else f"{self.node} {'runs' if reachable else SILENT}"
         if not tls_errors:

@@ -28,7 +28,7 @@ from checker.lang.shared_tuple import SharedTuple
 from impl.codec import Codec, Splitter, plain_type, unpack_plain
 from impl.node import Batch, Changes, Instance, Records
 from impl.storage import patches
-from impl.storage.patches import common_prefix_length, count_removed_prefix
+from impl.storage.patches import count_removed_prefix, count_same_items
 from specs.store.tables import Table
 
 PREFIX = "state/"
@@ -193,9 +193,7 @@ class Archive:
         field, codec = (instance, name), self._codec
         if field not in self._stored and old != new:
             return self._patch_field(field, new, None)
-        patch = patches.diff(
-            codec, old, new, self._fields[name], codec.plain
-        )  # equal dicts may differ in order
+        patch = patches.diff(codec, old, new, self._fields[name], codec.plain)
         return {} if patch is None else self._patch_field(field, new, patch)
 
     def _patch_field(
@@ -246,10 +244,10 @@ class Archive:
         """
         first = self._first_positions.get(field, 0)
         cut = count_removed_prefix(old, new)
-        same = common_prefix_length(old[cut:], new)
+        item_hint = self._item_type(field[1])
+        same = count_same_items(self._codec, old[cut:], new, item_hint)
         removed = [*range(cut), *range(cut + same, len(old))]
         changes: dict[str, bytes | None] = {f"{key}/{first + position:012}": None for position in removed}
-        item_hint = self._item_type(field[1])
         for position, item in enumerate(new[same:], first + cut + same):
             changes[f"{key}/{position:012}"] = self._codec.pack(item, item_hint)
         self._first_positions[field] = first + cut

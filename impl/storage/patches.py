@@ -13,12 +13,15 @@ A patch is plain data in one of these forms:
 
 from __future__ import annotations
 
+import dataclasses
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from itertools import groupby
 from operator import itemgetter
 from typing import Any, get_args
+
+import attrs
 
 from checker.lang import Map
 from checker.lang.plain import build, hints_in
@@ -45,7 +48,7 @@ def diff(codec: Codec, old: Any, new: Any, hint: Any, encode: Encode) -> Patch |
             if (patch := diff(codec, getattr(old, name), getattr(new, name), field, encode))
         }
         return ["fields", fields] if fields else None
-    if parts and cls in (dict, Map):
+    if parts and cls in (dict, Map) and has_exact_equality(parts[0]):
         if not _keeps_order(old, new):
             return ["value", encode(new, hint)]
         entries = [[encode(key, parts[0]), None] for key in old if key not in new] + [
@@ -55,34 +58,53 @@ def diff(codec: Codec, old: Any, new: Any, hint: Any, encode: Encode) -> Patch |
         ]
         return ["entries", entries] if entries else None
     if parts and (cls is list or (cls is tuple and ... in parts)):
-        return diff_items(old, new, 0, parts[0], encode)
-    if class_of(old) is cls and old == new and not _reorders_keys([old], [new], hint):
+        return diff_items(codec, old, new, 0, parts[0], encode)
+    if class_of(old) is cls and count_same_items(codec, [old], [new], hint):
         return None
-    if parts and cls in (set, frozenset):
+    if parts and cls in (set, frozenset) and has_exact_equality(parts[0]):
         return ["members", *([encode(item, parts[0]) for item in group] for group in (old - new, new - old))]
     return ["value", encode(new, hint)]
 
 
-def diff_items(old: Items, new: Items, start: int, hint: Any, encode: Encode) -> Patch | None:
+def diff_items(codec: Codec, old: Items, new: Items, start: int, hint: Any, encode: Encode) -> Patch | None:
     """Like `diff`, for two sequences of items of the type `hint` that are known to agree before `start`."""
     cut = 0 if start else count_removed_prefix(old, new)
     before, after = old[start + cut :], new[start:]
-    keep = common_prefix_length(before, after)
-    if keep and _reorders_keys(before[:keep], after[:keep], hint):
-        keep = 0
+    keep = count_same_items(codec, before, after, hint)
     if not cut and keep == len(before) == len(after):
         return None
     return ["items", cut, start + keep, [encode(item, hint) for item in after[keep:]]]
 
 
-def _reorders_keys(old: Items, new: Items, hint: Any) -> bool:
-    """True if equal items may hold dicts whose keys are in different orders."""
-    return _has_dict(hint) and repr([*old]) != repr([*new])
+def count_same_items(codec: Codec, old: Items, new: Items, hint: Any) -> int:
+    """Return the length of the prefix in which two sequences are not only equal, but would be stored alike."""
+    equal = common_prefix_length(old, new)
+    if not equal or has_exact_equality(hint):
+        return equal
+    copies = (index for index in range(equal) if old[index] is not new[index])
+    return next((i for i in copies if codec.pack(old[i], hint) != codec.pack(new[i], hint)), equal)
 
 
 @cache
-def _has_dict(hint: Any) -> bool:
-    return any(cls is dict for cls, _, _ in hints_in(hint))
+def has_exact_equality(hint: Any) -> bool:
+    """False if a handler could tell two equal values of a type apart.
+
+    Dicts are equal in any order, named tuples are equal whatever their classes, and a record may not compare all fields.
+    """
+    classes = {cls for cls, _, _ in hints_in(hint) if isinstance(cls, type)}
+    tuples = [cls for cls in classes if issubclass(cls, tuple)]
+    return dict not in classes and len(tuples) < 2 and all(map(_compares_all_fields, classes))
+
+
+def _compares_all_fields(cls: type[Any]) -> bool:
+    if attrs.has(cls):
+        compares_all = all(field.eq and field.eq_key is None for field in attrs.fields(cls))
+    elif dataclasses.is_dataclass(cls):
+        compares_all = all(field.compare for field in dataclasses.fields(cls))
+    else:
+        return issubclass(cls, tuple) or not is_any_record(cls)
+    code = getattr(cls.__eq__, "__code__", None)
+    return compares_all and code is not None and code.co_filename.startswith("<")  # the method is generated
 
 
 def combine(patches: list[Patch]) -> Patch | None:

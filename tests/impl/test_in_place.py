@@ -3,6 +3,7 @@
 from copy import copy, deepcopy
 from dataclasses import dataclass, field
 from random import Random
+from typing import NamedTuple
 
 import pytest
 from hypothesis import example, given, settings
@@ -12,7 +13,7 @@ from quorate import BaseNode, Durable, NodeId, Request, Send, SetTimer, Start, S
 from checker.lang import Receive, Timeout
 from checker.lang.node_runner import Runners
 from checker.lang.node_steps import isolate
-from checker.lang.tracked import can_track
+from checker.lang.tracked import find_bypass
 from checker.library.node_specs import find_protocol
 from impl.node import Input
 from impl.services.generic import in_place
@@ -196,7 +197,7 @@ def compare(batches, *, tracks=True, keeps_states=False):
     model, me = Interpreting(), NodeId(1)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(archive, "MIN_PATCHED", 0)
-        patch.setattr(in_place, "can_track", lambda classes: tracks)
+        patch.setattr(in_place, "find_bypass", lambda classes: None if tracks else "a reason")
         checker, host = isolate(model), Hosted(model, me, keeps_states=keeps_states)
         state, expected, taken = model.boot(me), [], []
         for codes in batches:
@@ -271,7 +272,7 @@ def test_a_failed_step_is_dropped_whole(mistake):
     ],
 )
 def test_the_work_of_a_step_does_not_depend_on_the_size_of_the_state(code, monkeypatch):
-    monkeypatch.setattr(in_place, "can_track", lambda classes: True)
+    monkeypatch.setattr(in_place, "find_bypass", lambda classes: None)  # the modules of the tests are no spec
     host = Hosted(Interpreting(), NodeId(1))
     fill_all = "R = range(2000)\ns.numbers, s.members, s.table = [*R], {*R}, dict.fromkeys(R, 0)"
     host.handle(
@@ -344,7 +345,78 @@ def test_code_that_bypasses_the_methods_of_a_list_loses_no_change(imports, state
     host.handle(Request(host.types.command(1)))
     host.restart()
     assert host.state.items == [1, 6]
-    assert can_track([Server])
+    assert ".py:" in find_bypass([host.types.state])
+
+
+def test_ordinary_code_is_tracked(tmp_path):
+    (tmp_path / "empty_package").mkdir()
+    (tmp_path / "empty_package" / "__init__.py").touch()
+    imports = "from quorate import *\nimport empty_package  # no heapq here"
+    statement = "assert type(request) is Push and set(self.items) != set(dict.fromkeys([]))"
+    (tmp_path / "plain_queues.py").write_text(HEAP.format(imports=imports, statement=statement))
+    host = Hosted(find_protocol(str(tmp_path / "plain_queues.py"))(), NodeId(1))
+    assert find_bypass([host.types.state, Server]) is None
+
+
+class Put(NamedTuple):
+    key: int
+
+
+class Delete(NamedTuple):
+    key: int
+
+
+@dataclass(frozen=True)
+class Job:
+    priority: int
+    name: str = field(compare=False)
+
+
+@dataclass(frozen=True)
+class Members:
+    members: frozenset[int]
+
+
+class Replacer(BaseNode, replies=Members):
+    listed: Durable[list[Put | Delete]] = [Put(1)]
+    itemised: Durable[tuple[Put | Delete, ...]] = ()
+    members: Durable[set[Put | Delete]] = {Put(1)}
+    keyed: Durable[dict[Put | Delete, int]] = {Put(1): 0}
+    jobs: Durable[list[Job]] = [Job(1, "old")]
+    numbers: set[int] = {1}
+
+    @on_request
+    def run(self, request: Run) -> None:
+        exec(request.code, globals(), {"s": self})
+        self.reply(Members(self.numbers))
+        self.numbers.add(len(self.numbers) + 1)
+
+
+@frozen
+class Replacing(System[Replacer]):
+    nodes: int = 1
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "s.listed[0:] = [Delete(1), Put(2)]",
+        "s.itemised = (Delete(1),)",
+        "s.members.clear(); s.members.add(Delete(1))",
+        "s.keyed = {Delete(1): 0}",
+        "s.keyed.clear(); s.keyed[Delete(1)] = 0",
+        "s.jobs.pop(); s.jobs.append(Job(1, 'new'))",
+    ],
+)
+def test_a_value_replaces_one_that_is_only_equal(code):
+    model, me = Replacing(), NodeId(1)
+    host, checker, state = Hosted(model, me), isolate(model), model.boot(me)
+    for request in (Run("s.itemised = (Put(1),)"), Run(code)):
+        state, effects = checker.request(me, state, request)
+        (step,) = host.handle(Request(request)).steps
+        assert (repr(host.state), step.effects) == (repr(state), effects)
+    host.restart()
+    assert repr(host.state) == repr(checker.recover(me, state))
 
 
 @pytest.mark.parametrize(

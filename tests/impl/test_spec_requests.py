@@ -95,7 +95,7 @@ def test_requests_overlap_and_each_outcome_is_reported(barrier, cluster):
         with pytest.raises(quorate.StoreError, match="expected Tag"):
             client.request(barrier.Arrive(0, 1, [5]))
         with pytest.raises(
-            quorate.StoreError, match=r"`Other` is not a request of `Barrier`, which takes Arrive\("
+            quorate.StoreError, match=r"\.Other` is not a request of `Barrier`, which takes Arrive\("
         ):
             client.request(Other())
         with pytest.raises(quorate.StoreUnavailable, match="no reply came") as unanswered:
@@ -164,8 +164,7 @@ LOGS = [
 def test_concurrent_writes_survive_kills(spec, log, position, nodes, cluster):
     start({raft: "reference-raft", multi_paxos: "multi-paxos"}[spec], nodes)
     replies = write_all(quorate.connect_async(cluster, timeout=60), spec, [f"a{n}" for n in range(60)])
-    run("cluster", "stop", "--kill")
-    run("cluster", "start")
+    assert run("cluster", "stop", "--kill", *NODES[:nodes])[0] == run("cluster", "start")[0] == 0
     replies |= write_all(quorate.connect_async(cluster, timeout=60), spec, [f"b{n}" for n in range(60)])
     assert len({*map(position, replies.values())}) == len(replies) > 90
     deadline = time.monotonic() + 60

@@ -22,7 +22,7 @@ from checker.lang.node_runner import Step, create_in_place_runner
 from checker.lang.node_steps import copy_value, find_converter, find_original
 from checker.lang.plain import build, is_mutable_hint
 from checker.lang.thawed import class_of
-from checker.lang.tracked import TRACKED, Tracked, TrackedDict, TrackedList, can_track
+from checker.lang.tracked import TRACKED, Tracked, TrackedDict, TrackedList, find_bypass
 from impl.codec import Codec, is_any_record
 from impl.node import Event, FieldChange
 from impl.services.generic.types import Types
@@ -40,6 +40,7 @@ class Shape:
 
     def __init__(self, codec: Codec, hint: Any) -> None:
         self.hint, self.is_mutable, self.convert = hint, is_mutable_hint(hint), find_converter(hint)
+        self.has_exact_equality = patches.has_exact_equality(hint)
         self._codec = codec
         self._parts: dict[type[Any], dict[str, Shape]] = {}
 
@@ -63,7 +64,7 @@ class InPlaceState:
         model, self._codec = find_original(types.protocol), types.codec
         self._runner = create_in_place_runner(model, me, type(state))
         self._every = model.every
-        self._tracks = can_track(part.code for part in parts_of(type(model)))
+        self._tracks = not find_bypass(part.code for part in parts_of(type(model)))
         self._shapes = {name: Shape(types.codec, hint) for name, hint in types.fields(type(state)).items()}
         self._encoders: dict[str, Encode] = {name: partial(encode, field=name) for name in self._shapes}
         self._live = object.__new__(type(state))
@@ -133,7 +134,8 @@ class InPlaceState:
                 return self._diff_list(old, new, parts["item"], encode)
             if isinstance(new, TrackedDict):
                 return self._diff_dict(old, new, parts, encode)
-            return self._diff_set(old, new, parts["item"], encode)
+            if parts["item"].has_exact_equality:
+                return self._diff_set(old, new, parts["item"], encode)
         if parts and type(new) is type(old) and type(old) not in TRACKED:
             pairs = ((x, self._diff(getattr(old, x), getattr(new, x), parts[x], encode)) for x in parts)
             fields = {name: patch for name, patch in pairs if patch}
@@ -147,7 +149,12 @@ class InPlaceState:
         changed = [[i, patch] for i in indices if (patch := self._diff(old[i], new[i], item, encode))]
         result: list[Patch] = [["positions", changed]] if changed else []
         tail = patches.diff_items(
-            old, new, new.start, item.hint, lambda value, hint: encode(item.convert(value, self._every), hint)
+            self._codec,
+            old,
+            new,
+            new.start,
+            item.hint,
+            lambda value, hint: encode(item.convert(value, self._every), hint),
         )
         if tail is not None:
             self._replaces |= new.start < len(old)

@@ -165,7 +165,10 @@ class InPlaceNode(CheckedNode):
                 raise
             raise _explain_exception(error) from error
         if isinstance(event, Request) and not effects and fields.has_equal_values(changes):
-            fields.discard() if changes else fields.commit({})
+            if changes:
+                fields.discard()
+            else:
+                fields.commit({})
             return None
         fields.commit(changes)
         after = object.__new__(type(before))

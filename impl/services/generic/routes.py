@@ -157,7 +157,7 @@ class Gateway:
             answer = await self._submit(instance, command)
         except Declined:
             return JSONResponse(
-                {"outcome": "refused", "error": "the node cannot accept this request now"}, 409
+                {"outcome": "refused", "error": "the protocol has refused the request on this node"}, 409
             )
         if isinstance(answer, Failed):
             return JSONResponse({"outcome": "failed", "error": answer.why}, 409)
@@ -233,7 +233,11 @@ class Gateway:
             raise Refused(done=False)
 
     def read_settled(self) -> dict[Instance, Any]:
-        """Return the states of all instances as of the last write. Raises `Refused` like `require_states`."""
+        """Return the states of all instances as of the last write, for a node that does not change them in place.
+
+        Raises:
+            Refused: like `require_states`.
+        """
         self.require_states()
         return dict(self.service.settled)
 

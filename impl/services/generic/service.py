@@ -84,7 +84,10 @@ class ProtocolService(Service):
 
     def when_settled(self, callback: Callable[[], None]) -> None:
         """Call a function as soon as `settled` has only what is on the disk."""
-        self._after_write.append(callback) if self._is_ahead else callback()
+        if self._is_ahead:
+            self._after_write.append(callback)
+        else:
+            callback()
 
     def give_up(self, instance: Instance, command: Any, caller: Caller) -> bool:
         """Stop waiting for a reply. Returns True if the request has taken effect durably."""
