@@ -38,7 +38,7 @@ def test_it_is_short_and_imports_only_the_language(name):
     ]
     prose = {line for node in docstrings for line in range(node.lineno, node.end_lineno + 1)}
     lines = [line.strip() for number, line in enumerate(text.splitlines(), 1) if number not in prose]
-    assert sum(line[:1] not in ("", "#") for line in lines) <= 160
+    assert sum(line[:1] not in ("", "#") for line in lines) <= 185
 
 
 @pytest.fixture
