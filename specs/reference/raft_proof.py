@@ -74,6 +74,10 @@ State = SystemState[Server, History]
 class ReferenceRaftProof(ReferenceRaft, System[Server, History]):
     """Raft in one file, with the history and the lemmas of its proof."""
 
+    # The proof is for any size. It searches this one to show that a follower can commit.
+    requests: int = 1
+    max_term: int = 1
+
     def remember(self, history: History, me: NodeId, before: Server, after: Server) -> History:
         term, log = after.current_term, after.log
         ballots = history.ballots | {Ballot(me, n, term) for n in self.every(NodeId) if after.voted_for == n}
