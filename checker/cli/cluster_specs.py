@@ -50,9 +50,7 @@ def resolve_service(
         # Assembling a node checks the constants.
         assemble(name, NodeConfig(nodes[0], tuple(nodes), {}, settings.Timing(), "", spec=spec))
         return name, lambda cluster: settings.write(folder, evolve(cluster, spec=spec))
-    from checker.lang.node_handlers import parts_of
-    from checker.lang.tracked import find_bypass
-    from checker.library.node_specs import list_assumptions
+    from checker.library.node_specs import find_tracking_obstacle, list_assumptions
     from checker.tools.validate.worlds import first_world, seed_states
     from impl.services.generic.from_spec import prepare
 
@@ -71,8 +69,8 @@ def resolve_service(
     seeds = seed_states(protocol, first_world(protocol))
     for assumption in list_assumptions(protocol):
         click.echo(f"warning: real nodes do not guarantee what the model assumes: {assumption}", err=True)
-    if bypass := find_bypass(part.code for part in parts_of(type(protocol))):
-        click.echo(f"warning: each step will compare the whole state, because {bypass}", err=True)
+    if obstacle := find_tracking_obstacle(protocol):
+        click.echo(f"warning: each step will compare the whole state, because {obstacle}", err=True)
     return SPEC, partial(plan.install, folder, seeds)
 
 

@@ -4,52 +4,16 @@ Invariant: a tracked container equals its `base`, except at the keys in `touched
 that is itself mutable can change without its container's knowledge. A deep container therefore counts every item that it
 hands out as touched.
 
-Some code goes past the methods of a subclass, as `heapq` does. `find_bypass` looks for it, so that such a node class gets Python's own containers.
+Some code goes past the methods of a subclass, as `heapq` does. `checker.frontend.tracking_bypass` looks for it, and
+such a node class gets Python's own containers.
 """
 
 from __future__ import annotations
 
-import ast
-import inspect
-import sys
-from collections.abc import Callable, Collection, Iterable
-from pathlib import Path
+from collections.abc import Callable, Collection
 from typing import Any
 
 from checker.lang.thawed import class_of, present_as
-
-_TRUSTED = {*sys.stdlib_module_names, "attr", "attrs", "checker", "quorate", "typing_extensions"}
-
-
-def find_bypass(classes: Iterable[type[Any]]) -> str | None:
-    """Describe a line that could tell a tracked container from Python's, in the modules that these classes use."""
-    modules = [*dict.fromkeys(inspect.getmodule(base) for cls in classes for base in cls.__mro__)]
-    for module in modules:  # the list grows
-        if module is None:
-            return "the source of a class is not available"
-        if module.__name__.partition(".")[0] in _TRUSTED:
-            continue
-        if file := getattr(module, "__file__", None):
-            try:
-                tree = ast.parse(Path(file).read_bytes())
-            except (OSError, SyntaxError, ValueError):
-                return f"the source of `{module.__name__}` is not available"
-            for node in filter(_is_bypass, ast.walk(tree)):
-                return f"{file}:{getattr(node, 'lineno', 1)} has `{ast.unparse(node):.60}`"
-        modules += {*map(inspect.getmodule, vars(module).values())} - {None, *modules}
-    return None
-
-
-def _is_bypass(node: ast.AST) -> bool:
-    match node:
-        case ast.alias("heapq") | ast.ImportFrom("heapq"):
-            return True
-        case ast.Attribute(ast.Name("list" | "dict" | "set"), method):  # as in `list.append(items, item)`
-            return method != "fromkeys"
-        case ast.Compare(left, _, comparators):  # as in `type(items) is list`
-            operands = [x for each in (left, *comparators) for x in getattr(each, "elts", [each])]
-            return any(isinstance(x, ast.Name) and x.id in ("list", "dict", "set") for x in operands)
-    return False
 
 
 class Tracked:

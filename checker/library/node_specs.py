@@ -11,6 +11,7 @@ from typing import Any
 
 from checker.frontend.checks.node_protocols import check_node_protocol, check_types
 from checker.frontend.marks import marked_methods
+from checker.frontend.tracking_bypass import find_bypass
 from checker.lang import Cluster, NodeProtocol, Sort, source
 from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError
@@ -116,6 +117,11 @@ def has_own_initial_states(cls: type[Any]) -> bool:
         role.kind == "initial" and (name != "boots" or (is_written and cls.boots is not Cluster.boots))
         for name, (_, role) in marked_methods(cls).items()
     )
+
+
+def find_tracking_obstacle(protocol: Any) -> str | None:
+    """Return why a running node must compare all its containers after each step, or None if it can track them."""
+    return find_bypass(part.code for part in parts_of(type(protocol)))
 
 
 def list_assumptions(protocol: Any) -> list[str]:

@@ -10,10 +10,10 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from quorate import BaseNode, Durable, NodeId, Request, Send, SetTimer, Start, System, frozen, on_request
 
+from checker.frontend.tracking_bypass import find_bypass
 from checker.lang import Receive, Timeout
 from checker.lang.node_runner import Runners
 from checker.lang.node_steps import isolate
-from checker.lang.tracked import find_bypass
 from checker.library.node_specs import find_protocol
 from impl.node import Input
 from impl.services.generic import in_place
@@ -197,7 +197,7 @@ def compare(batches, *, tracks=True, keeps_states=False):
     model, me = Interpreting(), NodeId(1)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(archive, "MIN_PATCHED", 0)
-        patch.setattr(in_place, "find_bypass", lambda classes: None if tracks else "a reason")
+        patch.setattr(in_place, "find_tracking_obstacle", lambda model: None if tracks else "a reason")
         checker, host = isolate(model), Hosted(model, me, keeps_states=keeps_states)
         state, expected, taken = model.boot(me), [], []
         for codes in batches:
@@ -272,7 +272,9 @@ def test_a_failed_step_is_dropped_whole(mistake):
     ],
 )
 def test_the_work_of_a_step_does_not_depend_on_the_size_of_the_state(code, monkeypatch):
-    monkeypatch.setattr(in_place, "find_bypass", lambda classes: None)  # the modules of the tests are no spec
+    monkeypatch.setattr(
+        in_place, "find_tracking_obstacle", lambda model: None
+    )  # the modules of the tests are no spec
     host = Hosted(Interpreting(), NodeId(1))
     fill_all = "R = range(2000)\ns.numbers, s.members, s.table = [*R], {*R}, dict.fromkeys(R, 0)"
     host.handle(

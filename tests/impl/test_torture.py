@@ -172,5 +172,5 @@ def test_a_history_that_is_not_decided_in_time_is_no_violation(monkeypatch: pyte
 
 
 def test_a_run_that_is_too_short_for_any_fault_still_has_a_kill(tmp_path):
-    result = torture(tmp_path / "torture", lambda: False, seconds=0, nodes=3, clients=1, seed=0)
+    result = run.torture(tmp_path / "torture", lambda: False, seconds=0, nodes=3, clients=1, seed=0)
     assert ([strike.split()[0] for strike in result.strikes], result.failure) == (["kills"], None)

@@ -17,12 +17,12 @@ from itertools import islice
 from typing import Any, get_args
 
 from checker.lang import Receive, Request, Timeout
-from checker.lang.node_handlers import parts_of
 from checker.lang.node_runner import Step, create_in_place_runner
 from checker.lang.node_steps import copy_value, find_converter, find_original
 from checker.lang.plain import build, is_mutable_hint
 from checker.lang.thawed import class_of
-from checker.lang.tracked import TRACKED, Tracked, TrackedDict, TrackedList, find_bypass
+from checker.lang.tracked import TRACKED, Tracked, TrackedDict, TrackedList
+from checker.library.node_specs import find_tracking_obstacle
 from impl.codec import Codec, is_any_record
 from impl.node import Event, FieldChange
 from impl.services.generic.types import Types
@@ -64,7 +64,7 @@ class InPlaceState:
         model, self._codec = find_original(types.protocol), types.codec
         self._runner = create_in_place_runner(model, me, type(state))
         self._every = model.every
-        self._tracks = not find_bypass(part.code for part in parts_of(type(model)))
+        self._tracks = not find_tracking_obstacle(model)
         self._shapes = {name: Shape(types.codec, hint) for name, hint in types.fields(type(state)).items()}
         self._encoders: dict[str, Encode] = {name: partial(encode, field=name) for name in self._shapes}
         self._live = object.__new__(type(state))
