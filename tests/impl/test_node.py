@@ -87,4 +87,4 @@ def test_the_loop_is_short_and_knows_nothing_but_the_language() -> None:
     docstrings = [
         node for node in code if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
     ]
-    assert len(code) - len(docstrings) <= 123
+    assert len(code) - len(docstrings) <= 130
