@@ -28,6 +28,7 @@ from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import FAIRNESS, Declaration
 from checker.lang import source
 from checker.lang.errors import InternalError, counted
+from checker.lang.node_handlers import parts_of
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType, SetType
@@ -45,8 +46,10 @@ from checker.proofs.api import (
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
 from checker.proofs.clusters.abstraction import is_abstraction
 from checker.proofs.cross_check import cross_check
+from checker.proofs.derivation.adviser import GoalViolated, NodeAdviser
 from checker.proofs.evidence import list_solvers
 from checker.proofs.first_order.claims import Claims
+from checker.proofs.first_order.efforts import FIRST, MORE
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evidence import ClaimKey, recheck_conditions, write_conditions
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants, with_unread
@@ -66,7 +69,7 @@ from checker.proofs.solvers.z3_library import version
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.verdicts import Verdicts, overall
 from checker.result.diagnostics import Diagnostic, NoteCode
-from checker.result.proof import WELL_DEFINED, InductionFailure, Obligation, Recheck
+from checker.result.proof import WELL_DEFINED, FoundLemma, InductionFailure, Obligation, Recheck
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 CONCLUSIVE = (Evidence.PROVED, Evidence.EXHAUSTIVE)
@@ -107,6 +110,10 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         return _unfinished(request, session, spent.reason)
     if (violation := _find_early_violation(request, session, free)) is not None:
         return result_of_violation(request, session, violation)
+    if request.plan.infers_lemmas and parts_of(type(request.declaration.model)):
+        result, is_settled = _prove_node_classes(request, session, claims, free)
+        if is_settled or not request.plan.find_lemmas:
+            return result
     if has_own_lemmas(request.declaration) and is_capped(request.declaration.state):
         # Wide integers make one instance harder than all of them, so it only serves to explain a failure.
         direct = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
@@ -129,6 +136,22 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         and len(second.undecided) > len(first.undecided)
     )
     return (first if first and is_worse else second).result()  # it is worse if time ran out
+
+
+def _prove_node_classes(
+    request: ProofRequest, session: Session, claims: Claims, free: FreeConstants
+) -> tuple[Result, bool]:
+    """Prove with derived lemmas and without any circuit. Also return whether another attempt would be pointless."""
+    adviser = NodeAdviser(request.declaration, claims, _goals(request), session)
+    attempt = evolve(
+        _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True), adviser=adviser
+    )
+    try:
+        return attempt.result(), attempt.is_settled
+    except GoalViolated as violation:  # of an abstraction, so the caller needs no trace
+        violated = PropertyResult(violation.name, "always", "", Verdict(Evidence.VIOLATED), "")
+        blank = blank_result(evolve(request, declaration=violation.instance), session)
+        return evolve(blank, properties=(violated,), verdict=violated.verdict), True
 
 
 def has_own_lemmas(declaration: Declaration) -> bool:
@@ -266,6 +289,7 @@ class _AnySize:
     free: FreeConstants
     small: Result
     attempt: Attempt
+    adviser: NodeAdviser | None = None
 
     @cached_property
     def induction(self) -> InductionResult:
@@ -279,7 +303,9 @@ class _AnySize:
         )
         goals = [name for name in _goals(self.request) if name in names]
         guesses = {**self.attempt.rests_on, **self.attempt.lemmas.cores}
-        inductor = InductionProver(self.claims, self.session, guesses=guesses)
+        is_draft = self.adviser is not None and not has_own_lemmas(self.request.declaration)
+        efforts = (FIRST,) if is_draft else (FIRST, MORE)
+        inductor = InductionProver(self.claims, self.session, efforts, guesses, self.adviser)
         induction = inductor.find_inductive_subset(names, [*goals, WELL_DEFINED])
         if self._proves(induction):
             self.session.begin("checking which bounds a step can exceed")
@@ -301,12 +327,13 @@ class _AnySize:
         if _has_violation(self.small):
             return self.small
         induction, undecided = self.induction, self.undecided
-        if undecided and (violation := self._find_late_violation()) is not None:
+        is_open = bool(undecided) and self.adviser is None  # a cluster is searched by its own prover
+        if is_open and (violation := self._find_late_violation()) is not None:
             return result_of_violation(self.request, self.session, violation)
         if undecided and not self.free.names and (searched := self._search_only_instance()) is not None:
             return searched
         tried: list[tuple[int, Result | None]] = []
-        for instance in self._instances() if undecided and not self.session.out_of_budget() else ():
+        for instance in self._instances() if is_open and not self.session.out_of_budget() else ():
             other = self._prove_instance(instance.declaration, undecided)
             if other is not None and _has_violation(other):
                 return other
@@ -352,6 +379,8 @@ class _AnySize:
     def _list_failures(self) -> tuple[InductionFailure, ...]:
         """Return counterexamples to induction. If the lemmas that were found fail at other sizes, ignore them."""
         assert self.small.proof is not None
+        if self.adviser is not None:
+            return tuple(self.adviser.failures.values())
         goals = [name for name in self.undecided if name in _goals(self.request)]
         failures = self.small.proof.failures or (self.attempt.lemmas.failures if goals else ())
         if failures or not goals or self.session.out_of_budget():
@@ -466,7 +495,10 @@ class _AnySize:
 
     @property
     def _inferred(self) -> set[str]:
-        return {lemma.name for lemma in self.attempt.lemmas.found}
+        return {
+            *(lemma.name for lemma in self.attempt.lemmas.found),
+            *(self.adviser.lemmas if self.adviser else ()),
+        }
 
     def _why_not(self, prop: PropertyResult, induction: InductionResult) -> str:
         """Explain why a property is not proved for any size."""
@@ -541,6 +573,12 @@ class _AnySize:
         )
         return (first, second[0].solver) if agrees and second is not None else (first,)
 
+    def _list_found(self, induction: InductionResult) -> list[FoundLemma]:
+        assert self.small.proof is not None
+        if (adviser := self.adviser) is None:
+            return [item for item in self.small.proof.found if item.name in induction.invariant]
+        return [adviser.format_lemma(name) for name in induction.invariant if name in adviser.lemmas]
+
     def _build_result(self, results: tuple[PropertyResult, ...], induction: InductionResult) -> Result:
         assert self.small.proof is not None
         solver = f"Z3 {version()}"
@@ -556,7 +594,7 @@ class _AnySize:
             obligations=tuple(obligations),
             bounds=induction.bounds,
             failures=self._list_failures(),
-            found=tuple(item for item in self.small.proof.found if item.name in induction.invariant),
+            found=tuple(self._list_found(induction)),
             queries=self.session.queries,
             memory_mib=self.session.memory_mib,
             solvers=list_solvers(solver, second[0] if second else None),

@@ -18,10 +18,11 @@ from attrs import define, evolve, field, frozen
 from checker.engine.search.budget import INTERRUPTED, out_of_share, out_of_time
 from checker.engine.search.system import OutOfBudget
 from checker.proofs.solvers.solver import Answer
+from checker.proofs.solvers.z3_first_order import ContextPool
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import Circuit, Lit
 from checker.result.diagnostics import Diagnostic, StopReason
-from checker.result.proof import Obligation, ProofProgress, ProofSink
+from checker.result.proof import InductionFailure, Obligation, ProofProgress, ProofSink
 
 DEFAULT_QUERY_S = 120.0
 """Default time limit for one query."""
@@ -84,6 +85,8 @@ class Session:
     obligations: list[Obligation] = field(factory=list)
     expected: tuple[tuple[str, ...], tuple[str, ...]] = ((), ())
     titles: dict[str, str] = field(factory=dict)
+    contexts: ContextPool = field(factory=ContextPool)
+    first_failure: InductionFailure | None = None
     _deadlines: tuple[_Deadline, ...] = ()
 
     @property
@@ -175,11 +178,25 @@ class Session:
         self.expected = (tuple(conjuncts), tuple(map(self.title, actions)))
         self.report_progress()
 
+    @contextmanager
+    def detour(self) -> Iterator[None]:
+        """Return to the current phase after a block that begins others."""
+        phase, expected = self.phase, self.expected
+        try:
+            yield
+        finally:
+            self.phase, self.expected = phase, expected
+
     def settle(self, obligation: Obligation) -> None:
         """Record the outcome of an obligation, replacing any earlier outcome."""
         key = (obligation.conjunct, obligation.action)
         self.obligations = [o for o in self.obligations if (o.conjunct, o.action) != key]
         self.obligations.append(evolve(obligation, title=self.titles.get(obligation.action, "")))
+        self.report_progress()
+
+    def announce(self, failure: InductionFailure) -> None:
+        """Show the first counterexample to induction while the proof goes on."""
+        self.first_failure = self.first_failure or failure
         self.report_progress()
 
     def report_progress(self) -> None:
@@ -192,5 +209,6 @@ class Session:
                     self.seconds,
                     *self.expected,
                     memory_mib=self.memory_mib,
+                    failure=self.first_failure,
                 )
             )

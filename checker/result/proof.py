@@ -72,6 +72,8 @@ class InductionFailure:
     minimal: bool = False
     resists_search: bool = False
     has_other_constants: bool = False
+    is_simulated: bool = False
+    """True if it was found near simulated runs. Then `explanation` says which fact the lemmas lack."""
 
 
 @frozen
@@ -150,7 +152,8 @@ class ProofProgress:
     """A snapshot of a running proof, for the live display.
 
     `phase` describes the current activity. `conjuncts` and `actions` are the rows and columns still expected
-    in the table of obligations, if known. Their cells are shown as pending.
+    in the table of obligations, if known. Their cells are shown as pending. `failure` is the first counterexample
+    to induction that has been found.
     """
 
     phase: str
@@ -159,6 +162,7 @@ class ProofProgress:
     conjuncts: tuple[str, ...] = ()
     actions: tuple[str, ...] = ()
     memory_mib: float = 0.0
+    failure: InductionFailure | None = None
 
 
 ProofSink = Callable[[ProofProgress], None]

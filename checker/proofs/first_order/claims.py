@@ -43,6 +43,18 @@ class Claim:
     action: str
     violation: Formula
     after: Record | None = None
+    context: Formula = TRUE
+    """The part of `violation` which says that the step is taken."""
+
+    def split(self) -> list[Claim]:
+        """Return claims that together are equivalent to this one, and are each easier for a solver."""
+        context, claims = set(parts(self.context)), list[Claim]()
+        for alternative in split_disjunctions(conj(x for x in parts(self.violation) if x not in context)):
+            both = self.context, alternative
+            # The post-state's hypotheses share the step's parameters, so those must not be simplified away.
+            cases = split_on_equalities(both) if self.after is None else [both]
+            claims += [Claim(self.conjunct, self.action, conj(case), self.after) for case in cases]
+        return claims
 
 
 class Claims:
@@ -156,17 +168,17 @@ class Claims:
                     for part in self.model.program.boundary
                     for step in initialiser.steps
                 ]
-                yield from _split_claim(
+                yield from _state_claim(
                     name, INITIAL, TRUE, disj((initialiser.stuck, *out_of_bounds, *raising))
                 )
             elif name in self.refinements:
                 for step in initialiser.steps:
                     encoded = self.refinements[name].maps_to_initial(step.successor)
-                    yield from _split_claim(name, INITIAL, step.taken, encoded.violation)
+                    yield from _state_claim(name, INITIAL, step.taken, encoded.violation)
             elif name in self.pre_state:
                 for step in initialiser.steps:
                     encoded = self.model.encode(self.predicates[name], step.successor)
-                    yield from _split_claim(name, INITIAL, step.taken, encoded.violation)
+                    yield from _state_claim(name, INITIAL, step.taken, encoded.violation)
 
     def preserved(self, name: str, action: str) -> Iterator[Claim]:
         """Yield the claims that an action preserves an invariant, or satisfies a step property. Raises
@@ -174,24 +186,24 @@ class Claims:
         """
         transition = self.steps(action)
         if name == WELL_DEFINED:
-            yield from _split_claim(name, action, TRUE, transition.stuck)
+            yield from _state_claim(name, action, TRUE, transition.stuck)
             yield from self._boundary_raises(transition)
             return
         if name in self.refinements:
             for step in transition.steps:
                 encoded = self.refinements[name].maps_to_step(self.model.state, step.successor)
-                yield from _split_claim(name, action, step.taken, encoded.violation, step.successor)
+                yield from _state_claim(name, action, step.taken, encoded.violation, step.successor)
             return
         predicate = self.predicates[name]
         for step in transition.steps:
             if predicate.kind == "step":
                 encoded = self.model.encode(predicate, self.model.state, step.successor)
                 context = conj((step.taken, self._changes(step)))
-                yield from _split_claim(name, action, context, encoded.violation, step.successor)
+                yield from _state_claim(name, action, context, encoded.violation, step.successor)
                 continue
             encoded = self.model.encode(predicate, step.successor)
             if encoded != self.pre_state[name]:
-                yield from _split_claim(
+                yield from _state_claim(
                     name,
                     action,
                     conj((step.taken, self._applies(name, step.successor))),
@@ -202,7 +214,7 @@ class Claims:
         for part in self.model.program.boundary:
             for step in transition.steps:
                 stuck = self.model.encode(part, step.successor).stuck
-                yield from _split_claim(WELL_DEFINED, transition.name, step.taken, stuck)
+                yield from _state_claim(WELL_DEFINED, transition.name, step.taken, stuck)
 
     def _changes(self, step: ActionPath) -> Formula:
         """Return the condition that a step is not stuttering, or TRUE if that cannot be encoded."""
@@ -219,7 +231,7 @@ class Claims:
             encoded = self.model.encode(part, state)
             final = conj((neg(encoded.stuck), disj((encoded.holds, final))))
         enabled = [self._enabled(action) for action in program.actions]
-        yield from _split_claim(DEADLOCK, EVERY_STATE, TRUE, conj(map(neg, (final, *enabled))))
+        yield from _state_claim(DEADLOCK, EVERY_STATE, TRUE, conj(map(neg, (final, *enabled))))
 
     def _enabled(self, action: Transition) -> Formula:
         try:
@@ -232,14 +244,14 @@ class Claims:
         for step in self.steps(action).steps:
             leaves = [*self.model.overflows(step.successor).items(), (None, self._beyond_boundary(step))]
             for name, condition in leaves:
-                for claim in _split_claim(BOUNDS, action, step.taken, condition):
+                for claim in _state_claim(BOUNDS, action, step.taken, condition):
                     yield name, claim
 
     def starts_within_boundary(self) -> Iterator[Claim]:
         """Yield the claims that the initial states lie within the boundary."""
         for source in self.model.program.initial:
             for step in self.model.steps(source, None).steps:
-                yield from _split_claim(BOUNDS, INITIAL, step.taken, self._beyond_boundary(step))
+                yield from _state_claim(BOUNDS, INITIAL, step.taken, self._beyond_boundary(step))
 
     def _beyond_boundary(self, step: ActionPath) -> Formula:
         return disj(
@@ -253,13 +265,9 @@ def _new_violation(after: EncodedPredicate, before: EncodedPredicate) -> Formula
     return disj((neg(conj(part for part in parts(after.holds) if part not in old)), after.stuck))
 
 
-def _split_claim(
+def _state_claim(
     conjunct: str, action: str, context: Formula, violation: Formula, after: Record | None = None
 ) -> Iterator[Claim]:
-    """Split a violation into one claim per case, because several small queries are faster than one large one."""
-    for alternative in split_disjunctions(violation):
-        if after is not None:  # do not simplify: the post-state's hypotheses share the step's parameters
-            yield Claim(conjunct, action, conj((context, alternative)), after)
-            continue
-        for case in split_on_equalities((context, alternative)):
-            yield Claim(conjunct, action, conj(case))
+    """Yield the claim that a violation is impossible in a context, unless that is evident."""
+    if (whole := conj((context, violation))) != FALSE:
+        yield Claim(conjunct, action, whole, after, context)

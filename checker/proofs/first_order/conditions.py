@@ -21,7 +21,7 @@ from checker.proofs.first_order.relations import as_relations
 from checker.proofs.first_order.shifting import add_shifted_copies
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.simplification import simplify
-from checker.proofs.first_order.smtlib import ASSUMED, format_smtlib
+from checker.proofs.first_order.smtlib import ASSUMED, Names, format_smtlib
 from checker.proofs.first_order.triggers import ground_terms, skolemise
 
 Encoding = Literal["relations", "functions", "repeated", "integers", "triggers"]
@@ -62,23 +62,13 @@ class Condition:
         assumed, others = self._formulas(signature, encoding)
         if not assumed and not others:
             return ""
-        return format_smtlib(
-            dict(zip(self.assumed, assumed, strict=True)),
-            others,
-            has_arithmetic=encoding in EXACT,
-            has_triggers=encoding == "triggers",
-        )
+        names = signature.names.setdefault(encoding, _create_names(encoding))
+        return format_smtlib(dict(zip(self.assumed, assumed, strict=True)), others, names=names)
 
     def evidence(self, signature: Signature, encoding: Encoding, comments: Sequence[str]) -> str:
         """Return the query as a standalone SMT-LIB 2 file, with the assumptions asserted directly."""
         assumed, others = self._formulas(signature, encoding)
-        return format_smtlib(
-            {},
-            [*assumed, *others],
-            comments,
-            has_arithmetic=encoding in EXACT,
-            has_triggers=encoding == "triggers",
-        )
+        return format_smtlib({}, [*assumed, *others], comments, names=_create_names(encoding))
 
     def _formulas(self, signature: Signature, encoding: Encoding) -> tuple[list[Formula], list[Formula]]:
         """Return the encoded assumptions, and the remaining formulas including the axioms."""
@@ -106,6 +96,10 @@ class Condition:
         kept = {name: formula for name, formula in self.assumed.items() if name in names}
         unused = [formula for name, formula in self.assumed.items() if name not in names]
         return Condition(self.claim, kept, self.background, (*self.unused, *unused))
+
+
+def _create_names(encoding: Encoding) -> Names:
+    return Names(has_arithmetic=encoding in EXACT, has_triggers=encoding == "triggers")
 
 
 @lru_cache(1000)

@@ -16,10 +16,10 @@ These measures keep the queries small:
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Container, Generator, Iterable, Iterator, Mapping, Sequence
-from contextlib import closing
+from collections.abc import Collection, Container, Generator, Iterable, Iterator, Mapping, Sequence, Set
+from contextlib import closing, suppress
 from functools import cache, lru_cache, partial
-from itertools import islice
+from typing import Protocol
 
 from attrs import define, field
 
@@ -27,7 +27,7 @@ from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import OutOfBudget
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
-from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, SHORT, ClaimProof, Effort
+from checker.proofs.first_order.efforts import FIRST, MORE, OPTIONAL, QUICK, SHORT, WHOLE, ClaimProof, Effort
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.logic import Formula, Junction, Quantified
 from checker.proofs.first_order.polling import polling
@@ -73,6 +73,27 @@ class InductionResult:
         ]
 
 
+class Adviser(Protocol):
+    """A source of further conjuncts, which it adds to the claims. They are proved like any other, or dropped."""
+
+    @property
+    def lemmas(self) -> Collection[str]:
+        """The names of its conjuncts."""
+
+    @property
+    def failures(self) -> Collection[str]:
+        """The conjuncts that it has refuted."""
+
+    def derive(self) -> Sequence[str]:
+        """Return its conjuncts, the first time that it is called."""
+
+    def replace(self, name: str) -> Sequence[str]:
+        """Return further conjuncts, in place of one that was dropped."""
+
+    def refute(self, name: str, hypotheses: Collection[str]) -> bool:
+        """True if it finds a counterexample to induction, so that more effort would be wasted."""
+
+
 class InductionProver:
     """Finds the largest provably inductive subset of the conjuncts that the goals depend on."""
 
@@ -82,13 +103,22 @@ class InductionProver:
         session: Session,
         efforts: Sequence[Sequence[Effort]] = (FIRST, MORE),
         guesses: Mapping[ClaimKey, frozenset[str]] | None = None,
+        adviser: Adviser | None = None,
     ) -> None:
         self.claims = claims
         self.session = session
         self.efforts = efforts
         self.guesses = guesses or {}
         """For each (conjunct, action) pair, a set of hypotheses that is likely to suffice."""
+        self._adviser = adviser
+        self._optional: Collection[str] = () if adviser is None else adviser.lemmas
+        self._needed: set[str] = set()
+        """The optional conjuncts that some proof has assumed."""
         self._current_efforts = efforts[0]
+        self._claims_for = cache(self._encode_claims)
+        self._cases: dict[Claim, list[Claim]] = {}
+        """The cases of each claim that was too hard as a whole."""
+        self._proofs: dict[Claim, ClaimProof] = {}
         self._overflows: dict[Claim, ClaimProof | str] = {}
         self._boundary = claims.boundary()
 
@@ -103,10 +133,12 @@ class InductionProver:
         result = InductionResult([])
         for efforts in self.efforts:
             self._current_efforts = efforts
-            result = InductionResult(list(names), result.derived, proved=result.proved)
+            optional = [name for name in result.invariant if name in self._optional]
+            result = InductionResult([*names, *optional], result.derived, proved=result.proved)
             while self._run_round(result, goals or names):
                 pass
-            if set(goals) <= set(result.invariant) or self.session.out_of_budget():
+            is_refuted = self._adviser is not None and bool(self._adviser.failures)
+            if set(goals) <= set(result.invariant) or is_refuted or self.session.out_of_budget():
                 break
         reached = self._dependency_closure(result, goals or names)
         result.unneeded = tuple(name for name in result.invariant if name not in reached)
@@ -119,7 +151,7 @@ class InductionProver:
     def _run_round(self, result: InductionResult, goals: Sequence[str]) -> bool:
         """Make one pass over the goals and their dependencies, checking those that lack a valid proof.
 
-        Return True if a conjunct was dropped.
+        Return True if a conjunct was dropped or added.
         """
         before = list(result.invariant)
         worklist = sorted(goals, key=lambda name: not self._may_be_derived(name))
@@ -129,9 +161,8 @@ class InductionProver:
             if name not in result.invariant:
                 continue
             self._check_conjunct(result, name)
-            dependencies = [
-                other for other in result.invariant if other in self._dependencies(result, name) - seen
-            ]
+            assumed = self._dependencies(result, name) - seen
+            dependencies = [other for other in result.invariant if other in assumed]
             worklist += dependencies
             seen.update(dependencies)
         return result.invariant != before
@@ -157,26 +188,46 @@ class InductionProver:
 
     def _check_conjunct(self, result: InductionResult, name: str) -> None:
         """Prove that the other conjuncts imply a conjunct, or else that it is inductive."""
-        if name in result.derived and not self._is_still_valid(result, result.derived[name]):
-            del result.derived[name]
-            result.tried.discard(name)
-        if name not in result.derived and name not in result.tried and self._may_be_derived(name):
-            result.tried.add(name)
-            self._try_to_derive(result, name)
-        actions = (EVERY_STATE,) if name == DEADLOCK else (INITIAL, *self.claims.actions)
-        if name not in result.derived:
-            existing = {action: result.proved.get((name, action)) for action in actions}
-            unproved = [
-                action
-                for action, proofs in existing.items()
-                if proofs is None or not self._is_still_valid(result, proofs)
-            ]
-            self._prove_inductive(result, name, unproved)
+        started, failure = self.session.seconds, None
+        for efforts in self._escalate(result, name):
+            if name in result.derived and not self._is_still_valid(result, result.derived[name]):
+                del result.derived[name]
+                result.tried.discard(name)
+            if name not in result.derived and name not in result.tried and self._may_be_derived(name):
+                result.tried.add(name)
+                self._try_to_derive(result, name)
+            if name in result.derived or (failure := self._prove_inductive(result, name, efforts)) is None:
+                return
+        assert failure is not None
+        self._give_up(result, name, *failure, self.session.seconds - started)
+
+    def _escalate(self, result: InductionResult, name: str) -> Iterator[Sequence[Effort]]:
+        """Yield the schedule of each attempt at a conjunct, and consult the adviser after one has failed."""
+        adviser, session = self._adviser, self.session
+        if adviser is None:
+            yield self._current_efforts
+            return
+        yield OPTIONAL if name in self._optional else QUICK
+        with suppress(OutOfBudget):
+            session.poll()
+            if name in self._optional:
+                result.invariant += adviser.replace(name)
+                return
+            with session.detour():
+                lemmas = adviser.derive()
+            if lemmas:
+                result.invariant += lemmas
+                result.tried.clear()
+                yield QUICK
+            with session.detour():
+                is_refuted = adviser.refute(name, result.invariant)
+            if not is_refuted:
+                yield self._current_efforts
 
     @staticmethod
     def _is_still_valid(result: InductionResult, proved: Iterable[ClaimProof]) -> bool:
         """True if none of the proofs depends on a dropped conjunct."""
-        return all(set(proof.condition.assumed) <= set(result.invariant) for proof in proved)
+        return {name for proof in proved for name in proof.condition.assumed} <= set(result.invariant)
 
     def _try_to_derive(self, result: InductionResult, name: str) -> None:
         """Try to prove, without induction, that the other conjuncts imply this one.
@@ -184,11 +235,12 @@ class InductionProver:
         Other derived conjuncts are not assumed, since that could be circular.
         """
         lemmas = {other for other, predicate in self.claims.predicates.items() if predicate.kind == "lemma"}
+        lemmas -= set(self._optional) - self._needed
         conditions = partial(self._conditions, result, without=name, guess=lemmas)
         (in_bounds,) = self._prove_each([conditions(self.claims.holds_in_state(name))], QUICK)
         if isinstance(in_bounds, str):
             return
-        proofs = [in_bounds]
+        proofs = [self._minimise(in_bounds, {x for x in result.invariant if x not in self._optional})]
         try:
             for overflow, successor in self.claims.overflows():
                 answer = self._overflows.get(overflow)
@@ -212,40 +264,75 @@ class InductionProver:
 
     # -- one conjunct --
 
-    def _prove_inductive(self, result: InductionResult, name: str, actions: Sequence[str]) -> None:
-        """Prove all claims of a conjunct for the given actions, and drop the conjunct at the first failure."""
-        claims_for = cache(partial(self._encode_claims, name))
+    def _prove_inductive(
+        self, result: InductionResult, name: str, efforts: Sequence[Effort]
+    ) -> tuple[str, str] | None:
+        """Prove the claims of a conjunct that lack a valid proof. Return the first action that fails, and why."""
         useful = {name}
-        # Each query is built when its turn comes, and so starts with the hypotheses that earlier ones needed.
-        pending = (
-            self._conditions(result, claim, guess=self.guesses.get((name, action), useful))
-            for action in actions
-            for claim in claims_for(action)[0]
-        )
-        with closing(self._prove_each(pending, self._current_efforts)) as answers:
-            for action in actions:
-                started, proved = self.session.seconds, []
-                queries, reason = claims_for(action)
-                for answer in islice(answers, len(queries)):
+        for action in (EVERY_STATE,) if name == DEADLOCK else (INITIAL, *self.claims.actions):
+            if (name, action) in result.proved and self._is_still_valid(result, result.proved[name, action]):
+                continue
+            (claims, reason), proved = self._claims_for(name, action), []
+            guess = self.guesses.get((name, action))
+            with closing(
+                self._prove_claims(result, claims, useful if guess is None else guess, efforts)
+            ) as answers:
+                for answer in answers:
                     if isinstance(answer, str):
-                        reason = answer
-                        break
-                    proved.append(self._minimise(answer, useful.union(self.guesses.get((name, action), ()))))
+                        return action, answer
+                    proved.append(self._minimise(answer, useful.union(guess or ())))
                     useful.update(proved[-1].condition.assumed)
-                if reason or len(proved) != len(queries):
-                    self._give_up(result, name, action, reason, self.session.seconds - started)
-                    return
-                result.proved[name, action] = proved
-                seconds = sum(entry.seconds for entry in proved)
-                self.session.settle(Obligation(name, action, "proved", seconds, ("z3",) if proved else ()))
+                    self._proofs[answer.condition.claim] = proved[-1]
+            if reason:
+                return action, reason
+            result.proved[name, action] = proved
+            seconds = sum(entry.seconds for entry in proved)
+            self.session.settle(Obligation(name, action, "proved", seconds, ("z3",) if proved else ()))
+        return None
+
+    def _prove_claims(
+        self, result: InductionResult, claims: Iterable[Claim], guess: Set[str], efforts: Sequence[Effort]
+    ) -> Generator[ClaimProof | str, None, None]:
+        """Yield proofs that cover the claims, or the reason for a failure. A claim is split only after it has failed.
+
+        Each query is built when its turn comes, and so starts with the hypotheses that earlier ones needed.
+        """
+
+        def prove(some: Iterable[Claim], *, is_whole: bool) -> Iterator[tuple[Claim, ClaimProof | str]]:
+            unproved = []
+            for claim in some:
+                if claim in self._proofs and self._is_still_valid(result, [self._proofs[claim]]):
+                    yield claim, self._proofs[claim]
+                elif is_whole and claim in self._cases:
+                    yield claim, ""
+                else:
+                    unproved.append(claim)
+            conditions = (self._conditions(result, claim, guess=guess | self._needed) for claim in unproved)
+            if is_whole or efforts is OPTIONAL:
+                conditions = (each[:1] + each[1:][-1:] for each in conditions)
+            with closing(self._prove_each(conditions, WHOLE if is_whole else efforts)) as answers:
+                yield from zip(unproved, answers, strict=False)
+
+        for claim, answer in prove(claims, is_whole=True):
+            if isinstance(answer, ClaimProof):
+                yield answer
+                continue
+            if claim not in self._cases:
+                self._cases[claim] = claim.split()
+            yield from (answer for _, answer in prove(self._cases[claim], is_whole=False))
 
     def _minimise(self, proof: ClaimProof, expected: Container[str]) -> ClaimProof:
         """Try to do without each unexpected hypothesis of a proof. It would need a proof too, and may have none."""
-        for name in reversed([name for name in proof.condition.assumed if name not in expected]):
+        if proof is self._proofs.get(proof.condition.claim):
+            return proof
+        for name in reversed(
+            [x for x in proof.condition.assumed if x not in expected and x not in self._needed]
+        ):
             if name in proof.condition.assumed:
                 weaker = proof.condition.restrict_to(frozenset(proof.condition.assumed) - {name})
                 (answer,) = self._prove_each([[weaker]], [Effort(proof.encoding, SHORT)])
                 proof = proof if isinstance(answer, str) else answer
+        self._needed.update(name for name in proof.condition.assumed if name in self._optional)
         return proof
 
     def _give_up(self, result: InductionResult, name: str, action: str, reason: str, seconds: float) -> None:
@@ -333,7 +420,7 @@ class InductionProver:
         pending: deque[str] = deque()
 
         def queries() -> Iterator[list[Condition]]:
-            for claim in self.claims.starts_within_boundary():
+            for claim in (case for whole in self.claims.starts_within_boundary() for case in whole.split()):
                 pending.append("an initial state may lie beyond the boundary")
                 yield self._conditions(result, claim)
             for action in self.claims.actions:
@@ -341,8 +428,9 @@ class InductionProver:
                     bound = "the boundary" if name is None else f"the bounds of `{name}`"
                     text = f"`{self.session.title(action)}` may leave {bound}"
                     if text not in exceeded:
-                        pending.append(text)
-                        yield self._conditions(result, claim, guess=())
+                        for case in claim.split():
+                            pending.append(text)
+                            yield self._conditions(result, case, guess=())
 
         for answer in self._prove_each(queries(), QUICK):
             text = pending.popleft()

@@ -11,6 +11,7 @@ Invariants:
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import count
 from typing import Any
 
@@ -20,7 +21,7 @@ from checker.lang.errors import InternalError
 from checker.proofs.first_order.polling import poll
 
 
-@frozen
+@frozen(cache_hash=True)
 class Sort:
     """A sort. `of` is the Python class of its members, which distinguishes sorts that have the same name."""
 
@@ -373,8 +374,16 @@ def fresh(sort: Sort) -> Variable:
 def symbols(formulas: Iterable[Formula]) -> dict[Symbol, None]:
     """Return the symbols in the formulas, in order of first occurrence."""
     used: dict[Symbol, None] = {}
+    for formula in formulas:
+        used.update(_formula_symbols(formula))
+    return used
+
+
+@lru_cache(5000)  # every query has the same hypotheses
+def _formula_symbols(whole: Formula) -> dict[Symbol, None]:
+    used: dict[Symbol, None] = {}
     seen: set[Formula] = set()
-    stack = list(formulas)[::-1]
+    stack = [whole]
     while stack:
         formula = stack.pop()
         if formula in seen:

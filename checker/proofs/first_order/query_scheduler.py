@@ -144,6 +144,7 @@ class _Search:
             memory_mb=session.memory_mb,
             timeout_s=session.seconds_left(session.query_timeout_s),
             stopped=session.stopped,
+            pool=session.contexts,
         )
         return [_Attempt(self, key, query)]
 

@@ -24,7 +24,7 @@ from checker.lang.errors import SpecError
 from checker.proofs.first_order.errors import CODE
 from checker.proofs.first_order.integers import QUOTIENT, TIMES, at_most, constant_term, linear
 from checker.proofs.first_order.logic import Apply, Formula, Term, conj, disj, neg, same
-from checker.proofs.first_order.smtlib import format_smtlib
+from checker.proofs.first_order.smtlib import Names, format_smtlib
 from checker.proofs.solvers.z3_first_order import FirstOrderQuery
 
 STEPS = 200_000
@@ -95,7 +95,7 @@ class QuorumSizes:
 
     def _is_implied(self, claim: Formula) -> bool:
         if claim not in self._cache:
-            text = format_smtlib({}, [*self.axioms(), neg(claim)], has_arithmetic=True)
+            text = format_smtlib({}, [*self.axioms(), neg(claim)], names=Names(has_arithmetic=True))
             self._cache[claim] = FirstOrderQuery(text, steps=STEPS).answer().status == "unsat"
         return self._cache[claim]
 

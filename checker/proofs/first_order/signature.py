@@ -50,6 +50,7 @@ from checker.proofs.first_order.logic import (
     symbols,
 )
 from checker.proofs.first_order.quorum_sizes import QuorumFamily, QuorumSizes
+from checker.proofs.first_order.smtlib import Names
 from checker.proofs.first_order.sums import Sum, quorum_axiom, sum_axioms
 
 
@@ -71,6 +72,8 @@ class Signature:
     """The sums, by the symbol of their total."""
     minima: dict[Symbol | Variable, int] = field(factory=dict)
     """Lower bounds of integers. That of a generator's variable holds only under the generator's condition."""
+    names: dict[str, Names] = field(factory=dict)
+    """The SMT-LIB names of the symbols in each encoding."""
 
     def numeral(self, number: int) -> Term:
         """Return the term for an integer constant."""

@@ -27,22 +27,44 @@ ASSUMED = "assumed: "
 """Prefix of the Boolean constant that guards an assumption. It avoids clashes with other symbols."""
 
 
+Entity = Sort | Symbol | Variable
+
+
 @define
-class _Names:
-    """Assigns unique SMT-LIB names to sorts, symbols and variables."""
+class Names:
+    """Assigns unique SMT-LIB names to sorts, symbols and variables. Queries that share it share their formulas' text."""
 
-    has_arithmetic: bool
-    has_triggers: bool
-    given: dict[Sort | Symbol | Variable, str] = field(factory=dict)
-    taken: dict[str, int] = field(factory=dict)
+    has_arithmetic: bool = False
+    has_triggers: bool = False
+    used: dict[Entity, str] = field(factory=dict)
+    """The entities that have been named since this was last reset."""
+    _given: dict[Entity, str] = field(factory=dict)
+    _taken: dict[str, int] = field(factory=dict)
+    _texts: dict[Formula, tuple[str, dict[Entity, str]]] = field(factory=dict)
 
-    def of(self, entity: Sort | Symbol | Variable) -> str:
-        if entity not in self.given:
+    def of(self, entity: Entity) -> str:
+        """Return the name of an entity."""
+        if self.has_arithmetic and entity == INTEGER:
+            return "Int"
+        if (name := self._given.get(entity)) is None:
             plain = entity.name.replace("|", "!").replace("\\", "!").replace("?", "x")
-            count = self.taken[plain] = self.taken.get(plain, 0) + 1
+            count = self._taken[plain] = self._taken.get(plain, 0) + 1
             # The suffix also avoids the names of the solver's theories.
-            self.given[entity] = f"|{plain}#{count}|"
-        return self.given[entity]
+            name = self._given[entity] = f"|{plain}#{count}|"
+        self.used[entity] = name
+        return name
+
+    def format(self, formula: Formula) -> str:
+        """Return the text of a formula. That of a closed one, such as a hypothesis, is kept for later queries."""
+        if formula.free:
+            return _format_formula(self, formula)
+        if formula not in self._texts:
+            outer, self.used = self.used, {}
+            self._texts[formula] = _format_formula(self, formula), self.used
+            self.used = outer
+        text, used = self._texts[formula]
+        self.used.update(used)
+        return text
 
 
 def format_smtlib(
@@ -50,37 +72,37 @@ def format_smtlib(
     others: Sequence[Formula],
     comments: Iterable[str] = (),
     *,
-    has_arithmetic: bool = False,
-    has_triggers: bool = False,
+    names: Names | None = None,
 ) -> str:
     """Return an SMT-LIB script that checks the satisfiability of the formulas. Free variables become constants.
 
     Each formula in `named` is guarded by a Boolean constant, so that the solver can report an unsat core.
     """
     formulas = [*named.values(), *others]
-    names = _Names(has_arithmetic, has_triggers, {INTEGER: "Int"} if has_arithmetic else {})
+    names = names or Names()
+    names.used = {}
     lines = [f"; {line}" for line in comments]
     lines += ["(set-info :status unsat)"] if lines else []
-    lines.append("(set-logic ALL)" if has_arithmetic else "(set-logic UF)")
-    assertions = [f"(=> |{ASSUMED}{name}| {_format_formula(names, entry)})" for name, entry in named.items()]
-    assertions += [_format_formula(names, formula) for formula in others]
+    lines.append("(set-logic ALL)" if names.has_arithmetic else "(set-logic UF)")
+    assertions = [f"(=> |{ASSUMED}{name}| {names.format(entry)})" for name, entry in named.items()]
+    assertions += [names.format(formula) for formula in others]
     constants = sort_variables(frozenset().union(*(formula.free for formula in formulas)))
     declarations = [
         f"{names.of(symbol)} ({' '.join(map(names.of, symbol.arguments))}) "
         + ("Bool" if symbol.result is None else names.of(symbol.result))
-        for symbol in list(names.given)
+        for symbol in list(names.used)
         if isinstance(symbol, Symbol)
     ]
     declarations += [f"{names.of(constant)} () {names.of(constant.sort)}" for constant in constants]
     declarations += [f"|{ASSUMED}{name}| () Bool" for name in named]
-    sorts = [name for sort, name in names.given.items() if isinstance(sort, Sort) and name != "Int"]
+    sorts = [name for sort, name in names.used.items() if isinstance(sort, Sort)]
     lines += [f"(declare-sort {name} 0)" for name in sorts]
     lines += [f"(declare-fun {declaration})" for declaration in declarations]
     lines += [f"(assert {assertion})" for assertion in assertions]
     return "\n".join([*lines, "(check-sat)", ""])
 
 
-def _format_formula(names: _Names, formula: Formula) -> str:
+def _format_formula(names: Names, formula: Formula) -> str:
     match formula:
         case Atom(symbol=symbol, arguments=arguments):
             text = _format_application(names, symbol, arguments)
@@ -102,7 +124,7 @@ def _format_formula(names: _Names, formula: Formula) -> str:
     raise TypeError(formula)
 
 
-def _format_application(names: _Names, symbol: Symbol | None, terms: Sequence[Term]) -> str:
+def _format_application(names: Names, symbol: Symbol | None, terms: Sequence[Term]) -> str:
     arguments = [
         names.of(term)
         if isinstance(term, Variable)

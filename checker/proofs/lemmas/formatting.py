@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from itertools import permutations
 
 from attrs import evolve, frozen
@@ -73,24 +73,29 @@ def predicate_of(name: str, formula: Term, translator: Translator) -> Predicate:
 
 
 def candidate_of(name: str, formula: Term, scope: Scope, translator: Translator) -> Candidate:
-    """Compile and print a closed formula. Comments before the method list the imports that the spec lacks."""
+    """Compile and print a closed formula."""
     printer, predicate = Printer(scope, translator), predicate_of(name, formula, translator)
     text = printer.lemma(formula)
     if not printer.is_public:
         return Candidate(predicate, FoundLemma(name, "", text))
+    return Candidate(predicate, format_method(name, text, printer.imports, scope, STATE_NAME))
+
+
+def format_method(name: str, text: str, needed: Set[tuple[str, str]], scope: Scope, state: str) -> FoundLemma:
+    """Print a lemma that returns an expression. Comments before the method list the imports that the spec lacks."""
     annotation = scope.state_annotation()
     annotated = {
         (module, each) for each in re.findall(r"\w+", annotation) if (module := scope.origin_of(each))
     }
-    imports = sorted(printer.imports | annotated)
+    imports = sorted(needed | annotated)
     lines = [
         f"# from {module} import {each}"
         for module, each in imports
         if scope.origin_of(each) not in scope.modules[:1]
     ]
-    parameter = f"{STATE_NAME}: {annotation}" if annotation else STATE_NAME
+    parameter = f"{state}: {annotation}" if annotation else state
     lines += ["@lemma", f"def {name}(self, {parameter}) -> bool:", *format_return(text)]
-    return Candidate(predicate, FoundLemma(name, "\n".join(lines), text, tuple(imports)))
+    return FoundLemma(name, "\n".join(lines), text, tuple(imports))
 
 
 def format_return(expression: str) -> list[str]:

@@ -59,7 +59,20 @@ class Quantities:
 
     def are_related(self, left: Term, right: Term) -> bool:
         """True if the program compares, adds or copies between two integers, directly or through others."""
-        return bool(self._classes[name_of(left)] == self._classes[name_of(right)])
+        return self.share_class(name_of(left), name_of(right))
+
+    def share_class(self, left: str, right: str) -> bool:
+        """Like `are_related`, for two origins."""
+        return bool(self._classes[left] == self._classes[right])
+
+    def is_index(self, origin: str) -> bool:
+        """True if an integer is related to the length of a list that the program indexes."""
+        return any(self.share_class(origin, f"len {name}") for name in self.indexed)
+
+    def list_constants(self, origin: str, *, is_added: bool) -> list[str]:
+        """Return the constants that are added to an integer or a related one, or else all that it meets."""
+        terms = (self._offsets if is_added else self._values)[self._classes[origin]]
+        return sorted(term.label for term in terms if term.operator == "constant")
 
     def list_values(self, term: Term) -> list[Term]:
         """Return the numbers and constants that an integer, or a related one, is compared with or set to."""

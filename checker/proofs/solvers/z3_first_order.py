@@ -7,6 +7,7 @@ answers. A timeout can also end a query, and is then reported as the reason.
 from __future__ import annotations
 
 import ctypes
+import weakref
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -28,8 +29,25 @@ class FirstOrderAnswer:
     core: frozenset[str] = frozenset()
 
 
+class ContextPool:
+    """Z3 contexts that are free for another query. Creating one takes longer than most queries.
+
+    A context's past affects the order of Z3's search. So only a query that has run to its own end returns its context,
+    and the same sequence of queries still gets the same answers.
+    """
+
+    def __init__(self) -> None:
+        self.idle: list[Address] = []
+        weakref.finalize(self, _delete_contexts, self.idle)
+
+
+def _delete_contexts(contexts: Sequence[Address]) -> None:
+    for context in contexts:
+        library().del_context(context)
+
+
 class FirstOrderQuery:
-    """A query that Z3 starts solving at once, in its own thread and context, until `answer` or `close` is called.
+    """A query that Z3 starts solving at once, in its own thread, until `answer` or `close` is called.
 
     The query asks whether the assertions in `text` are satisfiable when the Boolean constants named in
     `assumed` are true. The answer is "unknown" if Z3 exceeds `steps` or the timeout. Without `model_based`,
@@ -47,10 +65,12 @@ class FirstOrderQuery:
         memory_mb: int = 4000,
         timeout_s: float | None = None,
         stopped: Callable[[], bool] | None = None,
+        pool: ContextPool | None = None,
     ) -> None:
         z3 = self._z3 = library()
         self._watch = Stopwatch(timeout_s, stopped)
-        context = self._context = z3.new_context()
+        self._pool, self._is_reusable = pool, False
+        context = self._context = pool.idle.pop() if pool and pool.idle else z3.new_context()
         self._solver: Address = z3.mk_simple_solver(context)
         z3.solver_inc_ref(context, self._solver)
         self._thread = SolverThread(self._check, lambda: z3.interrupt(context))
@@ -77,6 +97,7 @@ class FirstOrderQuery:
             if self._refused is not None:
                 return self._refused
             (code, seconds), reason = self._thread.result(self._watch)
+            self._is_reusable = not reason
             if code:
                 terms = z3.unsat_core(context, solver) if code < 0 else []
                 core = frozenset(self._terms[term] for term in terms)
@@ -84,6 +105,7 @@ class FirstOrderQuery:
             message = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
             return FirstOrderAnswer("unknown", seconds, reason or f"Z3 gave up: {message}")
         except Z3Error as error:
+            self._is_reusable = False
             return self._unknown_answer(error)
         finally:
             if not self._thread.running:  # it can still be running after a second Ctrl-C
@@ -95,7 +117,10 @@ class FirstOrderQuery:
         context, self._context = self._context, 0
         if context:
             self._z3.solver_dec_ref(context, self._solver)
-            self._z3.del_context(context)
+            if self._pool is not None and self._is_reusable:
+                self._pool.idle.append(context)
+            else:
+                self._z3.del_context(context)
 
     def _check(self) -> tuple[int, float]:
         """Return Z3's result code and the elapsed seconds."""

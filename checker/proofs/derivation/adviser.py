@@ -1,0 +1,163 @@
+"""Derives lemmas when a proof of node classes first needs them, and replaces those that the prover drops."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import cached_property
+from itertools import count
+from random import Random
+from typing import Any
+
+from checker.compiler.compile_model import ModelCompiler
+from checker.frontend.declared import Declaration, Property
+from checker.lang import source
+from checker.lang.errors import SpecError
+from checker.proofs.derivation.counterexamples import CounterexampleFinder
+from checker.proofs.derivation.facts import Candidates, FactFinder
+from checker.proofs.derivation.samples import Sample, take_samples
+from checker.proofs.derivation.subjects import Vocabulary
+from checker.proofs.derivation.tables import Clause
+from checker.proofs.derivation.witnesses import Alternatives, WitnessFinder
+from checker.proofs.first_order.claims import Claims
+from checker.proofs.lemmas.formatting import format_method
+from checker.proofs.session import Session
+from checker.result.proof import FoundLemma, InductionFailure
+
+_serial = count(1)
+
+
+class GoalViolated(Exception):
+    """A sampled state of an instance violates a goal, so no lemma can help."""
+
+    def __init__(self, name: str, instance: Declaration) -> None:
+        self.name, self.instance = name, instance
+
+
+class NodeAdviser:
+    """Implements `Adviser` for the abstraction of a model of node classes. It adds its lemmas to the claims."""
+
+    def __init__(
+        self, declaration: Declaration, claims: Claims, goals: Sequence[str], session: Session
+    ) -> None:
+        self._declaration, self._claims, self._goals, self._session = declaration, claims, goals, session
+        self._free = claims.model.machine.free
+        self.lemmas: dict[str, Clause] = {}
+        """Every lemma that was handed to the prover."""
+        self.failures: dict[str, InductionFailure] = {}
+        self._functions: dict[str, Callable[..., Any]] = {}
+        self._groups: dict[str, Candidates | Alternatives] = {}
+        self._rejected: set[Clause] = set()
+        self._has_derived = False
+
+    @cached_property
+    def _samples(self) -> Sequence[Sample]:
+        return take_samples(self._declaration, self._free, self._session)
+
+    @cached_property
+    def _vocabulary(self) -> Vocabulary:
+        return Vocabulary(self._declaration, self._claims.model.program, self._free)
+
+    @cached_property
+    def _compiler(self) -> ModelCompiler:
+        return ModelCompiler(self._declaration)
+
+    @cached_property
+    def _finder(self) -> CounterexampleFinder:
+        return CounterexampleFinder(self._samples, self._functions, self._session)
+
+    def derive(self) -> Sequence[str]:
+        """See `Adviser`. Raises GoalViolated."""
+        if self._has_derived or not self._samples:
+            return ()
+        self._has_derived = True
+        for goal in self._goals:
+            if (instance := self._finder.find_violation(goal)) is not None:
+                raise GoalViolated(goal, instance)
+        return [name for group in self._list_groups() for name in self._add(group)]
+
+    def replace(self, name: str) -> Sequence[str]:
+        """See `Adviser`."""
+        self._rejected.add(self.lemmas[name])
+        return self._add(self._groups[name])
+
+    def refute(self, name: str, hypotheses: Collection[str]) -> bool:
+        """See `Adviser`."""
+        if name not in self.failures and (failure := self._finder.find(name, hypotheses)) is not None:
+            self.failures[name] = failure
+            self._session.announce(failure)
+        return name in self.failures
+
+    def format_lemma(self, name: str) -> FoundLemma:
+        """Return a lemma as a method that a spec can have."""
+        vocabulary, text = self._vocabulary, self.lemmas[name].text
+        classes = vocabulary.classes.keys() & re.findall(r"(?<![\w.\"])\w+", text)
+        if not classes <= vocabulary.imports.keys():
+            return FoundLemma(name, "", text)
+        return format_method(
+            name, text, {vocabulary.imports[each] for each in classes}, vocabulary.scope, "w"
+        )
+
+    def _list_groups(self) -> Iterator[Candidates | Alternatives]:
+        vocabulary, session = self._vocabulary, self._session
+        states = [(sample.instance.model, state) for sample in self._samples for state in sample.states]
+        Random(session.seed).shuffle(states)
+        facts = FactFinder(vocabulary, states)
+        records = [*vocabulary.list_packets(vocabulary.network), *vocabulary.list_records()]
+        owners = [*facts.nodes.values(), *records]
+        members = [
+            member
+            for owner in owners
+            if "k" not in owner.variables
+            for member in vocabulary.list_members(owner)
+        ]
+        analyses = [facts.analyse(subject) for subject in (*owners, *members)]
+        witnesses = [
+            x for x in records if x.variables == "k" or (x.is_packet and vocabulary.network == "sent")
+        ]
+        for own in analyses:
+            session.begin(f"deriving lemmas about {own.subject.name}")
+            session.poll()
+            facts.relate_to_nodes(own)
+            for witness in (each for each in witnesses if each is not own.subject):
+                yield from WitnessFinder(
+                    vocabulary, own, witness, len(self._samples[0].states[0].nodes)
+                ).find()
+        facts.relate_pairs([*records, *members])
+        for repeated in vocabulary.list_packets("repeated") if vocabulary.network == "pending" else ():
+            facts.analyse(repeated)
+        yield from facts.candidates
+
+    def _add(self, group: Candidates | Alternatives) -> list[str]:
+        """Compile the lemmas of a group that the prover does not have yet, and return their names."""
+        known, names = {clause.text for clause in self.lemmas.values()}, []
+        for clause in (each for each in group.choose(self._rejected) if each.text not in known):
+            name = self._choose_name(clause)
+            text, file = f"def {name}(self, w):\n    return {clause.text}\n", f"<lemma {next(_serial)}>"
+            source.register_generated(file, text, [source.at_class(self._vocabulary.scope.cls)] * 2)
+            scope = {**self._vocabulary.classes, "__name__": self._vocabulary.scope.cls.__module__}
+            exec(compile(text, file, "exec", dont_inherit=True), scope)  # noqa: S102 - names of fields and classes
+            try:
+                predicate = self._compiler.compile_predicate(
+                    Property(name, "lemma", scope[name], ""), "lemma"
+                )
+            except SpecError as error:
+                print("NOT COMPILED", clause.text, error.problem.what)
+                continue
+            assert not self._compiler.unit.functions
+            self._claims.add(predicate)
+            if name in self._claims.pre_state:
+                self.lemmas[name], self._functions[name], self._groups[name] = clause, scope[name], group
+                names.append(name)
+            else:
+                print("UNSUPPORTED", clause.text, self._claims.unsupported[name])
+        return names
+
+    def _choose_name(self, clause: Clause) -> str:
+        stem = re.sub(r"[\W_]+", "_", clause.name).strip("_")
+        names = (stem if number == 1 else f"{stem}_{number}" for number in count(1))
+        return next(
+            x
+            for x in names
+            if x not in self._claims.predicates and not hasattr(self._vocabulary.scope.cls, x)
+        )

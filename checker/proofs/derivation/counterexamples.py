@@ -1,0 +1,248 @@
+"""Finds a counterexample to induction without a solver, whose models of quantified formulas are rarely small.
+
+It takes a sampled state, changes a few of its parts to values from other samples, and runs on. If a step then breaks the
+conjunct, from a state in which all hypotheses hold, that is a counterexample, and the changed parts are those about
+which the lemmas say too little. CPython evaluates all of it, so what is reported is real. The search may miss one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from itertools import cycle
+from random import Random
+from typing import Any
+
+from checker.checking.verdicts import trace_of
+from checker.engine.simulation.cluster import DELIVER, Instance, Taken
+from checker.engine.why.explain import explain_false, explain_step
+from checker.frontend.declared import Declaration
+from checker.lang.freezing import Misfit, freeze
+from checker.lang.node_handlers import fixed_fields
+from checker.lang.plain import field_names, rebuild, record_fields
+from checker.lang.values import order
+from checker.lang.wrappers import as_written
+from checker.proofs.derivation.samples import Sample, play
+from checker.proofs.guessed_types import without_widening
+from checker.proofs.session import Session
+from checker.result.exploration import Move
+from checker.result.proof import TO_INDUCTION, WELL_DEFINED, InductionFailure
+
+MAX_STEPS = 30_000
+"""The budget of one search."""
+
+Change = tuple[str, Any]
+"""A description of what was changed, and the state after that."""
+
+
+class _Broken(Exception):
+    def __init__(self, before: Any, step: Taken) -> None:
+        self.before, self.step = before, step
+
+
+class _Obligation:
+    """A conjunct and its hypotheses in one instance. `lemmas` has the derived ones."""
+
+    def __init__(
+        self,
+        instance: Instance,
+        name: str,
+        hypotheses: Collection[str],
+        lemmas: Mapping[str, Callable[..., Any]],
+    ) -> None:
+        self.instance, self.name, declaration = instance, name, instance.declaration
+        declared = {prop.name: prop for prop in (*declaration.properties, *declaration.lemmas)}
+        self.property = declared.get(name)
+        functions = {
+            **lemmas,
+            **{x.name: as_written(x.function) for x in declared.values() if x.kind != "step"},
+        }
+        self._hypotheses = [functions[each] for each in hypotheses if each in functions]
+
+    def _holds(self, function: Callable[..., Any], *states: Any) -> bool:
+        try:
+            return bool(function(self.instance.model, *states))
+        except Exception:
+            return False
+
+    def admits(self, state: Any) -> bool:
+        """True if a state satisfies the hypotheses."""
+        for index, function in enumerate(self._hypotheses):
+            if not self._holds(function, state):
+                self._hypotheses.insert(0, self._hypotheses.pop(index))  # it will reject the next state too
+                return False
+        return True
+
+    def is_broken_by(self, before: Any, step: Taken) -> bool:
+        """True if the conjunct does not hold after a step. A step that raises breaks only `well_defined`."""
+        if self.property is None or step.world is None:
+            return self.name == WELL_DEFINED and step.world is None
+        states = (before, step.world) if self.property.kind == "step" else (step.world,)
+        return not self._holds(as_written(self.property.function), *states)
+
+    def watch(self, before: Any, step: Taken) -> None:
+        """Raise _Broken for a step that breaks the conjunct."""
+        if self.is_broken_by(before, step):
+            raise _Broken(before, step)
+
+    def repeat(self, before: Any, step: Taken) -> Taken | None:
+        """Return a step as it is taken from another state, if that is a counterexample too."""
+        packets = step.arguments if step.action == DELIVER else ()
+        try:
+            is_enabled = (
+                all(x in before.in_flight for x in packets)
+                if packets
+                else self.instance.allows(step.action, before, step.arguments)
+            )
+            again = self.instance.apply(step.action, before, step.arguments) if is_enabled else None
+        except Exception:
+            again = step._replace(world=None)
+        is_broken = again is not None and self.is_broken_by(before, again)
+        return again if is_broken and self.admits(before) and self.instance.is_inside(before) else None
+
+
+class CounterexampleFinder:
+    """Searches the neighbourhood of some samples. `lemmas` has the derived lemmas."""
+
+    def __init__(
+        self, samples: Sequence[Sample], lemmas: Mapping[str, Callable[..., Any]], session: Session
+    ) -> None:
+        self._samples, self._lemmas, self._session = samples, lemmas, session
+
+    def find_violation(self, name: str) -> Declaration | None:
+        """Return the first instance in which a sampled step violates a property."""
+        broken = self._find_sampled(name, ())
+        return None if broken is None else broken[0].instance.declaration
+
+    def _find_sampled(self, name: str, hypotheses: Collection[str]) -> tuple[_Obligation, Any, Taken] | None:
+        for sample in self._samples:
+            obligation = _Obligation(sample.instance, name, hypotheses, self._lemmas)
+            broken = (x for x in sample.steps if obligation.is_broken_by(*x) and obligation.admits(x[0]))
+            if (step := sample.instance.declaration.guard.call(next, broken, None)) is not None:
+                return obligation, *step
+        return None
+
+    def find(self, name: str, hypotheses: Collection[str]) -> InductionFailure | None:
+        """Return a counterexample to the induction step of a conjunct."""
+        self._session.begin(f"looking for a counterexample to induction for {name}")
+        if (sampled := self._find_sampled(name, [name])) is not None:
+            return _report(*sampled, "A simulated run ends with this step", reachable=True)
+        samples, random = self._samples[:3], Random(self._session.seed)
+        obligations = [_Obligation(sample.instance, name, hypotheses, self._lemmas) for sample in samples]
+        start = sum(sample.instance.steps for sample in samples)
+        for trial, (sample, obligation) in enumerate(cycle(zip(samples, obligations, strict=True))):
+            if (
+                trial + sum(each.instance.steps for each in samples) - start > MAX_STEPS
+                or self._session.out_of_budget()
+            ):
+                break
+            state, changed = random.choice(sample.states), list[str]()
+            for _ in range(1 + random.randrange(1 + trial // 200) % 3):
+                what, state = random.choice(
+                    [*_list_changes(state, random.choice(sample.states))] or [("", state)]
+                )
+                changed += [what] if what else []
+            guard = sample.instance.declaration.guard
+            is_admitted = guard.call(obligation.admits, state)
+            try:
+                if changed and (is_admitted or trial % 4 == 0):
+                    play(sample.instance, state, obligation.watch, random, 20 if is_admitted else 60)
+            except _Broken as broken:
+                if guard.call(obligation.admits, broken.before):
+                    before, step = guard.call(
+                        _shrink, obligation, broken.before, broken.step, sample.states[0]
+                    )
+                    return _report(obligation, before, step, _explain(changed, is_admitted=is_admitted))
+        return None
+
+
+def _list_changes(state: Any, other: Any) -> Iterator[Change]:
+    """Yield the states that take one field of a node, one timer, or one member of a set from another state."""
+    for name, node in state.nodes.pairs():
+        for source in (each for each in other.nodes.values() if type(each) is type(node)):
+            for field in (each for each in field_names(type(node)) if each not in fixed_fields(type(node))):
+                if (value := getattr(source, field)) != getattr(node, field):
+                    nodes = state.nodes.set(name, _replace(node, field, value))
+                    yield f"the field `{field}` of `{type(node).__name__}`", _replace(state, "nodes", nodes)
+        for timer in (
+            sorted(other.timers[name] ^ state.timers[name]) if type(other.nodes[name]) is type(node) else ()
+        ):
+            timers = state.timers.set(name, state.timers[name] ^ {timer})
+            yield f"when the timer `{timer}` is set", _replace(state, "timers", timers)
+    for (members, replace), (others, _) in zip(_list_sets(state), _list_sets(other), strict=True):
+        for member in sorted(members ^ others, key=order)[::3]:
+            cls = type(getattr(member, "message", member)).__name__
+            yield f"when there is a `{cls}`", replace(members ^ {member})
+
+
+def _list_sets(state: Any) -> Iterator[tuple[frozenset[Any], Callable[[frozenset[Any]], Any]]]:
+    """Yield the sets of a state outside its nodes, each with a function that replaces it."""
+    for field in (each for each in ("sent", "pending", "repeated", "replies") if hasattr(state, each)):
+        yield getattr(state, field), lambda value, field=field: _replace(state, field, value)  # type: ignore[misc]
+    for field in record_fields(type(state.history)) or ():
+        if isinstance(members := getattr(state.history, field), frozenset):
+            yield (
+                members,
+                lambda value, field=field: _replace(state, "history", _replace(state.history, field, value)),
+            )  # type: ignore[misc]
+
+
+def _replace(record: Any, field: str, value: Any) -> Any:
+    return rebuild(record, type(record), {field: value})
+
+
+def _shrink(obligation: _Obligation, before: Any, step: Taken, first: Any) -> tuple[Any, Taken]:
+    """Remove members and give fields their first values, as long as the step remains a counterexample."""
+
+    def list_smaller(state: Any) -> Iterator[Any]:
+        for members, replace in _list_sets(state):
+            yield from (replace(members - {each}) for each in sorted(members, key=order, reverse=True))
+        for name, node in state.nodes.pairs():
+            blank = next(each for each in first.nodes.values() if type(each) is type(node))
+            fields = [each for each in field_names(type(node)) if each not in fixed_fields(type(node))]
+            for reset in (fields, *([field] for field in fields)):
+                smaller = rebuild(node, type(node), {field: getattr(blank, field) for field in reset})
+                if smaller != node:
+                    yield _replace(state, "nodes", state.nodes.set(name, smaller))
+
+    while found := next(
+        ((x, again) for x in list_smaller(before) if (again := obligation.repeat(x, step))), None
+    ):
+        before, step = found
+    return before, step
+
+
+def _explain(changed: Sequence[str], *, is_admitted: bool) -> str:
+    parts = " and ".join(dict.fromkeys(changed))
+    if is_admitted:
+        return f"No simulated run has such a state. The lemmas say too little about {parts}"
+    return (
+        f"No simulated run has such a state. It follows from a mistake in {parts}, which the lemmas exclude only while "
+        "it lasts. What is missing is the protocol's own argument: a lemma that relates earlier steps to later ones"
+    )
+
+
+def _report(
+    obligation: _Obligation, before: Any, step: Taken, explanation: str, *, reachable: bool | None = None
+) -> InductionFailure | None:
+    declaration, prop = obligation.instance.declaration, obligation.property
+    index, action = next(each for each in enumerate(declaration.actions) if each[1].name == step.action)
+    with suppress(Misfit), without_widening(declaration):
+        moves = [Move(freeze(declaration.state, before))]
+        arguments = tuple(
+            freeze(x.type, value) for x, value in zip(action.parameters, step.arguments, strict=True)
+        )
+        if prop is None:
+            try:
+                declaration.guard.call(obligation.instance.apply, step.action, before, step.arguments)
+                why = [f"`{step.action}` leads to a state in which the boundary raises an error"]
+            except Exception as error:
+                why = [f"{step.action}{step.arguments!r} raises {type(error).__name__}: {error}"]
+        else:
+            moves.append(Move(freeze(declaration.state, step.world), index, arguments))
+            why = (explain_step if prop.kind == "step" else explain_false)(declaration, prop, moves)
+        trace = trace_of(declaration, moves, TO_INDUCTION)
+        return InductionFailure(
+            obligation.name, step.action, trace, tuple(why), reachable, explanation, is_simulated=True
+        )
+    return None

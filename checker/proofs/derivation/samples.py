@@ -1,0 +1,141 @@
+"""Simulates the abstraction of a model of node classes, with the schedulers and the handlers of `quorate check`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import islice
+from random import Random
+from typing import Any
+
+from attrs import define, field
+
+from checker.engine.simulation.calm import CalmRun
+from checker.engine.simulation.cluster import DELIVER, ClusterNodes, Flooded, Instance, Taken, list_sends
+from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, STORM, Message, Run
+from checker.frontend.declared import Declaration
+from checker.lang.node_handlers import parts_of
+from checker.lang.system_cluster import TICK
+from checker.lang.values import order
+from checker.proofs.first_order.free_constants import FreeConstants
+from checker.proofs.first_order.instances import with_each_quorum
+from checker.proofs.session import Session
+
+RUNS = (6, 40, 70, 12, 12)
+"""The number of runs at the smallest size, and at each of the next sizes."""
+
+MAX_STEPS = 120
+"""Maximum length of a run. Longer ones mostly repeat themselves with larger numbers."""
+
+EXTRA_VALUES = 2
+"""How much the free bounds are raised, so that clients have more to choose from."""
+
+Watch = Callable[[Any, Taken], None]
+"""Gets the state before each step, and the step. A step that has raised has no state."""
+
+
+class AbstractNodes(ClusterNodes):
+    """A run in which the network is a set. It loses nothing, and the scheduler may offer any packet again."""
+
+    def __init__(self, instance: Instance, world: Any, watch: Watch, steps: int) -> None:
+        super().__init__(instance, [Taken("", (), world)], instance.model.requests or 0)
+        self.is_ordered, self.is_lossy, self.is_duplicating = False, True, True
+        self._watch, self._steps, self._fresh = watch, steps, sorted(world.in_flight, key=order)
+
+    def take(self, action: str, *arguments: Any) -> bool:
+        """See `ClusterNodes`. Raises Flooded after the last step."""
+        instance, before = self.instance, self.world
+        self._steps -= 1
+        if self._steps < 0:
+            raise Flooded
+        try:
+            step = instance.apply(action, before, arguments) if action in instance.actions else None
+            if step is None or not self._is_allowed(step.world):
+                return False
+        except Exception:
+            self._watch(before, Taken(action, arguments, None))
+            return False
+        self._watch(before, step)
+        self._fresh += sorted((packet for _, packet in list_sends(step)), key=lambda packet: order(packet.to))
+        self.world = step.world
+        return True
+
+    def _is_allowed(self, world: Any) -> bool:
+        model = self.instance.model
+        is_counted = world.requests <= model.requests and world.crashes <= model.crashes
+        return is_counted and self.instance.is_inside(world)
+
+    def take_sent(self) -> Iterator[Message]:
+        """See `Nodes`."""
+        packets, self._fresh = self._fresh, []
+        for packet in packets:
+            self._sent += 1
+            sender, to = self.names.index(packet.sender), self.names.index(packet.to)
+            yield Message(self._sent, sender, to, type(packet.message).__name__, packet)
+
+    def deliver(self, message: Message, *, keep: bool) -> None:
+        """See `Nodes`."""
+        if message.content in self.world.in_flight and self.is_up(message.to):
+            self.take(DELIVER, message.content)
+
+    def lose(self, message: Message) -> None:
+        """See `Nodes`."""
+
+    def tick(self) -> bool:
+        """See `Clock`."""
+        return self.take(TICK)
+
+    def take_other_step(self, random: Random) -> None:
+        """See `Nodes`."""
+        self.tick()
+        if self.instance.others:
+            self.take_any(random.choice(self.instance.others), random)
+
+
+def play(instance: Instance, world: Any, watch: Watch, random: Random, steps: int = MAX_STEPS) -> None:
+    """Take one run from a state."""
+    nodes = AbstractNodes(instance, world, watch, steps)
+    style = random.choice((None, None, RATES, STORM, DUEL, RELAY))
+    run = CalmRun(nodes, random) if style is None else Run(nodes, random, [style])
+    with suppress(Flooded):
+        instance.declaration.guard.call(run.play, (8, 16, 30))
+
+
+@define
+class Sample:
+    """The states that the runs of one instance have reached, and the steps that have led to them or have raised."""
+
+    instance: Instance
+    states: list[Any] = field(factory=list)
+    steps: list[tuple[Any, Taken]] = field(factory=list)
+
+    def record(self, before: Any, step: Taken) -> None:
+        """Add a step, unless it has changed nothing."""
+        if step.world != before:
+            self.steps.append((before, step))
+            self.states += filter(None, [step.world])
+
+
+def take_samples(declaration: Declaration, free: FreeConstants, session: Session) -> Sequence[Sample]:
+    """Simulate several sizes, smallest first. A lemma that fails for a single node is of no use."""
+    counts = [
+        getattr(part.state, "__quorate_count__", None) or 0 for part in parts_of(type(declaration.model))
+    ]
+    smallest = max(1, sum(free.values[count] if isinstance(count, str) else count for count in counts))
+    bounds = {name: free.values[name] + EXTRA_VALUES for name in free.upper_bounds}
+    samples = []
+    for size, runs in enumerate(RUNS, smallest):
+        session.begin(f"deriving lemmas: simulating {size} nodes")
+        raised = partial(with_each_quorum, declaration, free)
+        variants = [*islice(raised({**bounds, "nodes": size}), 2)] or islice(raised({"nodes": size}), 2)
+        for variant in variants:
+            sample, random = Sample(Instance(variant, ())), Random(f"{session.seed} {size}")
+            for _ in range(runs):
+                session.poll()
+                if not (start := variant.guard.call(sample.instance.start, random)):
+                    break
+                sample.states.append(start[0].world)
+                play(sample.instance, start[0].world, sample.record, random)
+            samples += [sample] if sample.states else []
+    return samples
