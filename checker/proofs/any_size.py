@@ -110,7 +110,7 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         return _unfinished(request, session, spent.reason)
     if (violation := _find_early_violation(request, session, free)) is not None:
         return result_of_violation(request, session, violation)
-    if request.plan.infers_lemmas and parts_of(type(request.declaration.model)):
+    if derives_lemmas(request):
         result, is_settled = _prove_node_classes(request, session, claims, free)
         if is_settled or not request.plan.find_lemmas:
             return result
@@ -136,6 +136,11 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         and len(second.undecided) > len(first.undecided)
     )
     return (first if first and is_worse else second).result()  # it is worse if time ran out
+
+
+def derives_lemmas(request: ProofRequest) -> bool:
+    """True for a model of node classes, unless the inference of lemmas is turned off."""
+    return request.plan.infers_lemmas and bool(parts_of(type(request.declaration.model)))
 
 
 def _prove_node_classes(
@@ -212,7 +217,8 @@ def _prove_with(
     has_advised = is_hard and set(_goals(request)) <= set(search.proved)
     if skips_circuit or has_advised or (request.declaration.lemmas and _has_wide_sets(request.declaration)):
         plan = evolve(plan, max_gates=0)
-    small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
+    program = claims.model.program if skips_circuit and derives_lemmas(request) else None
+    small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session, program)
     for lemma in search.found:
         claims.add(lemma.predicate)
     return _AnySize(request, session, claims, free, small, attempt)

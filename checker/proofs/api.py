@@ -79,11 +79,17 @@ def proof_of(request: ProofRequest, session: Session) -> Result:
     return attempt_proof(request, session)[0]
 
 
-def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Attempt]:
-    """Run a proof and return its result, together with the prover's intermediate findings."""
+def attempt_proof(
+    request: ProofRequest, session: Session, program: Program | None = None
+) -> tuple[Result, Attempt]:
+    """Run a proof and return its result, together with the prover's intermediate findings.
+
+    A caller that allows no circuit may pass the `program` that it has compiled.
+    """
+    _reject_reserved_names(request.declaration)
     session.titles = step_titles(request.declaration)
     session.begin("compiling")
-    program = program_of(request)
+    program = program or program_of(request)
     caveats = check_exactness(request.declaration)
     with deep_recursion():
         prover = Prover(

@@ -32,7 +32,7 @@ from checker.lang.model import constants_of
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType
-from checker.proofs.any_size import has_own_lemmas, proof_for_any_size
+from checker.proofs.any_size import derives_lemmas, has_own_lemmas, proof_for_any_size
 from checker.proofs.api import ProofRequest, blank_result, proof_of, result_of_violation
 from checker.proofs.attempt import SEARCH_S, Plan
 from checker.proofs.clusters.abstraction import (
@@ -189,11 +189,9 @@ class _ClusterProver:
 
     def run(self) -> Result:
         """Return the result for the real cluster. Raises SpecError if it has no abstraction."""
-        # A first draft may be wrong, and a failed search for lemmas takes minutes.
-        if (
-            not has_own_lemmas(self._request.declaration)
-            and (early := self._find_larger_violation(EARLY_STEPS)) is not None
-        ):
+        # A first draft may be wrong, and a failed search for lemmas takes minutes. A derivation simulates it anyway.
+        is_draft = not has_own_lemmas(self._request.declaration) and not derives_lemmas(self._request)
+        if is_draft and (early := self._find_larger_violation(EARLY_STEPS)) is not None:
             return early
         best: tuple[Abstraction, Result] | None = None
         for abstraction, is_last in self._abstractions():
@@ -241,7 +239,7 @@ class _ClusterProver:
             consuming = [True] if fields else [False, True]
         try:
             self._session.begin("abstracting the network")
-            coarsest = [self._abstract(Precision(consumes)) for consumes in consuming]
+            coarsest = self._abstract(Precision(consuming[0]))
         except Unsupported as reason:
             raise SpecError(
                 CODE,
@@ -252,13 +250,13 @@ class _ClusterProver:
         counters = [set(), {"requests"}, {"crashes"}, COUNTERS] if self._any_size else [set(), COUNTERS]
         precisions = list(
             dict.fromkeys(
-                evolve(base.precision, counters=base.precision.counters | counted)
-                for counted, base in product(counters, coarsest)
+                Precision(consumes, coarsest.precision.counters | counted)
+                for counted, consumes in product(counters, consuming)
             )
         )
-        known = {abstraction.precision: abstraction for abstraction in coarsest}
         for precision in precisions:
-            yield known.get(precision) or self._abstract(precision), precision == precisions[-1]
+            abstraction = coarsest if precision == coarsest.precision else self._abstract(precision)
+            yield abstraction, precision == precisions[-1]
 
     @restart_if_outgrown
     def _abstract(self, precision: Precision) -> Abstraction:

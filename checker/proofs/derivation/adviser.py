@@ -5,19 +5,21 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property
-from itertools import count
+from itertools import combinations_with_replacement, count
 from random import Random
 from typing import Any
+
+from attrs import evolve
 
 from checker.compiler.compile_model import ModelCompiler
 from checker.frontend.declared import Declaration, Property
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.proofs.derivation.counterexamples import CounterexampleFinder
-from checker.proofs.derivation.facts import Candidates, FactFinder
-from checker.proofs.derivation.samples import Sample, take_samples
+from checker.proofs.derivation.facts import analyse, relate_pair, relate_to_nodes
+from checker.proofs.derivation.samples import Sample, list_rows, take_samples
 from checker.proofs.derivation.subjects import Vocabulary
-from checker.proofs.derivation.tables import Clause
+from checker.proofs.derivation.tables import Candidates, Clause
 from checker.proofs.derivation.witnesses import Alternatives, WitnessFinder
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.lemmas.formatting import format_method
@@ -100,33 +102,30 @@ class NodeAdviser:
 
     def _list_groups(self) -> Iterator[Candidates | Alternatives]:
         vocabulary, session = self._vocabulary, self._session
-        states = [(sample.instance.model, state) for sample in self._samples for state in sample.states]
-        Random(session.seed).shuffle(states)
-        facts = FactFinder(vocabulary, states)
+        states = list_rows(self._samples, Random(session.seed))
         records = [*vocabulary.list_packets(vocabulary.network), *vocabulary.list_records()]
-        owners = [*facts.nodes.values(), *records]
-        members = [
-            member
-            for owner in owners
-            if "k" not in owner.variables
-            for member in vocabulary.list_members(owner)
-        ]
-        analyses = [facts.analyse(subject) for subject in (*owners, *members)]
+        owners = [*vocabulary.list_nodes(), *records]
+        members = [x for owner in owners if owner.collection is None for x in vocabulary.list_members(owner)]
         witnesses = [
             x for x in records if x.variables == "k" or (x.is_packet and vocabulary.network == "sent")
         ]
-        for own in analyses:
-            session.begin(f"deriving lemmas about {own.subject.name}")
+        for subject in (*owners, *members):
+            session.begin(f"deriving lemmas about {subject.name}")
             session.poll()
-            facts.relate_to_nodes(own)
-            for witness in (each for each in witnesses if each is not own.subject):
+            own = analyse(vocabulary, subject, states)
+            yield own.facts
+            yield from relate_to_nodes(own, states) if own.table.rows else ()
+            for witness in (each for each in witnesses if each is not subject):
                 yield from WitnessFinder(
                     vocabulary, own, witness, len(self._samples[0].states[0].nodes)
                 ).find()
-        facts.relate_pairs([*records, *members])
+        session.begin("deriving lemmas about pairs")
+        for first, second in combinations_with_replacement([*records, *members], 2):
+            if first is second or (first.is_packet and second.is_packet):
+                session.poll()
+                yield relate_pair(vocabulary, first, second, states)
         for repeated in vocabulary.list_packets("repeated") if vocabulary.network == "pending" else ():
-            facts.analyse(repeated)
-        yield from facts.candidates
+            yield analyse(vocabulary, evolve(repeated, name=f"repeated_{repeated.name}"), states).facts
 
     def _add(self, group: Candidates | Alternatives) -> list[str]:
         """Compile the lemmas of a group that the prover does not have yet, and return their names."""

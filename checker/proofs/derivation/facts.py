@@ -8,236 +8,161 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
-from itertools import combinations, combinations_with_replacement, product
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import combinations, product
 from typing import Any
 
 from attrs import frozen
 
 from checker.lang import types as ty
 from checker.lang.plain import is_guessed
-from checker.proofs.derivation.subjects import (
-    LENGTH,
-    NODE,
-    SECOND,
-    Subject,
-    Term,
-    Vocabulary,
-    rename,
-    snake_case,
-)
-from checker.proofs.derivation.tables import Atom, Clause, Guard, Table, drop_implied
-
-Known = list[tuple[Sequence[str], str]]
-"""Derived clauses, as the texts of a guard and of a conclusion."""
-
-
-@frozen
-class Candidates:
-    """The implications that hold in one table."""
-
-    subject: str
-    loop: str
-    clauses: Sequence[tuple[Guard, Atom, int]]
-
-    def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
-        """Yield those worth stating. One that the prover has rejected makes room for weaker ones."""
-        return (clause for clause, _ in drop_implied(self.subject, self.loop, self.clauses, rejected))
+from checker.proofs.derivation.subjects import LENGTH, NODE, Subject, Term, Vocabulary, snake_case
+from checker.proofs.derivation.tables import Atom, Candidates, Guard, Row, Table
 
 
 @frozen
 class Analysis:
-    """A subject with its table, the terms of itself and its owner, and the guards that those can form."""
+    """A subject with its table, the terms of itself and its owner, and the cases into which those divide it."""
 
     subject: Subject
     table: Table
     terms: Sequence[Term]
-    guards: Sequence[Guard]
+    modes: Sequence[Atom]
+    facts: Candidates
 
 
-class FactFinder:
-    """Collects the `candidates` of one model. It must get the nodes first, and each owner before its members."""
+def analyse(vocabulary: Vocabulary, subject: Subject, states: Sequence[Row]) -> Analysis:
+    """Derive the local facts of a subject. Those of a member must mention it, or its owner would have them."""
+    table, inherited = (
+        Table(vocabulary, subject.loop, subject.variables, states),
+        subject.owner.terms if subject.owner else (),
+    )
+    terms = [*subject.terms, *inherited]
+    terms += vocabulary.look_up([x for x in terms if x is not subject.collection], subject.terms)
+    terms += vocabulary.list_role_tests(subject.terms)
+    relations = _compare(table, combinations(terms, 2))
+    cases = [*table.list_modes(terms), *(x for x in relations if x.terms[0].is_node or _is_position_below(x))]
+    atoms = [*cases, *relations, *_list_ranges(table, terms)]
+    atoms = [x for x in atoms if subject.is_mentioned_in(x.text)]
+    modes = [
+        x for x in cases if x.true & table.real and x.false & table.real and not x.terms[0].is_incidental
+    ]
+    guards: list[Guard] = [(), *combinations(cases, 1), *combinations(modes, 2)]
+    return Analysis(subject, table, terms, modes, table.find_clauses(subject.name, guards, atoms))
 
-    def __init__(self, vocabulary: Vocabulary, states: Sequence[Any]) -> None:
-        self._vocabulary, self._states = vocabulary, states
-        self._known: dict[tuple[Subject | None, str], Known] = {}
-        """The clauses of each subject about itself, and about each node."""
-        self.nodes = dict(zip(vocabulary.roles, vocabulary.list_nodes(), strict=True))
-        self.candidates: list[Candidates] = []
 
-    def analyse(self, subject: Subject) -> Analysis:
-        """Derive the local facts of a subject."""
-        vocabulary = self._vocabulary
-        table = Table(vocabulary, subject.loop, subject.variables, self._states)
-        terms = [*subject.terms, *(subject.owner.terms if subject.owner else ())]
-        terms += [*vocabulary.look_up(terms, subject.terms), *vocabulary.list_role_tests(subject.terms)]
-        modes = self._list_modes(table, terms)
-        guards: list[Guard] = [(), *combinations(modes, 1), *combinations(modes, 2)]
-        known = self._known.get((subject.owner, ""), [])
-        self._derive((subject, ""), subject.name, table, guards, self._list_atoms(table, terms), known)
-        return Analysis(subject, table, terms, guards)
+def relate_to_nodes(own: Analysis, states: Sequence[Row]) -> Iterator[Candidates]:
+    """Derive what a subject implies about all other nodes of each role, and about each node that it names."""
+    vocabulary, subject = own.table.vocabulary, own.subject
+    for role in vocabulary.roles:
+        is_single = vocabulary.is_single(role)
+        title = snake_case(role.cls.__name__) if is_single else "every"
+        loop = f"{subject.loop} for m in w.nodes" + (" if m != n" if subject.variables[0] == "n" else "")
+        table = Table(vocabulary, loop, f"{subject.variables}, m", states)
+        yield _relate(own, table, Term("m", title, NODE), role, is_specific=is_single)
+        for name in () if is_single else (x for x in subject.terms if x.is_node and x.text != "n"):
+            yield _relate(own, own.table, name, role, is_specific=True)
 
-    def relate_to_nodes(self, own: Analysis) -> None:
-        """Derive what a subject implies about all nodes of each role, and about each node that it names."""
-        vocabulary, subject = self._vocabulary, own.subject
-        for role, node in self.nodes.items():
-            loop = " if ".join(
-                [f"{subject.loop} for m, x in w.nodes.items()", *vocabulary.has_role("x", role)]
-            )
-            table = Table(vocabulary, loop, f"{subject.variables}, m, x", self._states)
-            title = snake_case(role.cls.__name__) if vocabulary.is_single(role) else "any_node"
-            name = Term("m", title, NODE)
-            terms = [name, *vocabulary.list_node_terms("m", "x", role, f"{title}_")]
-            terms += vocabulary.look_up(own.terms, [name])
-            local = _rename(self._known[node, ""], {"n": "m", "s": "x"})
-            self._relate(own, table, terms, f"all {role.cls}", local)
-            for name in () if vocabulary.is_single(role) else filter(_is_other_node, subject.terms):
-                view = f"w.nodes[{name.text}]"
-                needs = *name.needs, *vocabulary.has_role(view, role)
-                terms = vocabulary.list_node_terms(name.text, view, role, f"{name.name}_", *needs)
-                known = _rename(
-                    [*local, *self._known[subject, f"all {role.cls}"]], {"m": name.text, "x": view}
-                )
-                table = Table(vocabulary, subject.loop, subject.variables, self._states)
-                self._relate(own, table, terms, f"{view} {role.cls}", known)
 
-    def _relate(self, own: Analysis, table: Table, fields: Sequence[Term], view: str, known: Known) -> None:
-        subject = own.subject
-        is_named = not view.startswith("all ")
-        keys = [*subject.terms, *(x for x in own.terms if x.text == "n" and subject.owner)]
-        keys += [x for x in fields if x.text == "m"] if is_named else []
-        terms = [*fields, *self._vocabulary.look_up(fields, keys)]
-        self._list_atoms(table, own.terms)
-        self._list_atoms(table, terms)
-        across = self._compare(table, product(terms, own.terms))
-        node_modes = [*table.list_modes(terms)]
-        own_modes: list[Guard] = [(), *combinations(self._list_modes(table, own.terms), 1)]
-        links = [x for x in across if _is_link(x)]
-        guards: list[Guard] = [(), *combinations([*links, *node_modes], 1)]
-        guards += product(filter(_is_equal_number, links), [*node_modes, *links])
-        inherited = (
-            each
-            for key in ((subject, ""), (subject.owner, ""), (subject.owner, view))
-            for each in self._known.get(key, [])
-        )
-        guards = [(*a, *b) for a, b in product(own_modes, guards)]
-        conclusions = [*across, *node_modes]
-        self._derive((subject, view), subject.name, table, guards, conclusions, [*known, *inherited])
+def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: bool) -> Candidates:
+    """A variant of a row has the node from another state. Only a specific node is examined in each of its modes."""
+    vocabulary, subject, node = table.vocabulary, own.subject, f"w.nodes[{name.text}]"
+    needs = *name.needs, *vocabulary.has_role(node, role)
+    fields = vocabulary.list_node_terms(name.text, node, role, f"{name.name}_", *needs)
+    keys = [*subject.terms, *(x for x in own.terms if x.text == "n" and subject.owner)]
+    fields += vocabulary.look_up(fields, [x for x in keys if x is not name])
+    table = table.mix(fields, [[(row[0], row[other], *row[2:]) for row in table.rows] for other in (2, 3)])
+    terms = [
+        *own.terms,
+        *(
+            vocabulary.look_up(own.terms, [name])
+            if name.text == "m" and subject.variables == "n, s" and is_specific
+            else ()
+        ),
+    ]
+    across = _compare(table, product(fields, terms))
+    tests = [*table.list_modes(x for x in fields if x.text != f"{name.text} in w.down")]
+    epochs = [x for x in across if x.operator == "==" and vocabulary.is_ordered(x.terms[0])]
+    lookups = [x for x in tests if x.terms[0].is_lookup]
+    links = [*epochs, *lookups, *filter(_is_position_below, across)]
+    guards: list[Guard] = [(), *combinations(links, 1)]
+    if is_specific:
+        modes = [x for x in tests if not x.terms[0].is_incidental]
+        guards += [*combinations(modes, 1), *product(epochs, modes)]
+    elif vocabulary.network == "pending":
+        guards += [(table.compare(name, "!=", x),) for x in subject.terms if x.is_node]
+    cases: list[Guard] = [(), *((table.adopt(x),) for x in own.modes)]
+    guards = [(*case, *guard) for case, guard in product(cases, guards)]
+    return table.find_clauses(
+        subject.name, guards, (x for x in (*across, *tests) if subject.is_mentioned_in(x.text))
+    )
 
-    def relate_pairs(self, subjects: Sequence[Subject]) -> None:
-        """Derive what two packets or two records with the same key have in common."""
-        is_consumed = self._vocabulary.network == "pending"
-        for first, second in combinations_with_replacement(subjects, 2):
-            if first is second or (first.is_packet and second.is_packet):
-                self._relate_pair(first, second, needs_same_sender=first is not second and not is_consumed)
 
-    def _relate_pair(self, first: Subject, second: Subject, *, needs_same_sender: bool) -> None:
-        other = second.rename()
-        loop = f"{first.loop} {other.loop}" + (" if p.sender == q.sender" if needs_same_sender else "")
-        table = Table(self._vocabulary, loop, f"{first.variables}, {other.variables}", self._states)
-        for subject in (first, other):
-            self._list_atoms(table, subject.terms)
-        pairs = (
-            zip(first.terms, other.terms, strict=True)
-            if first is second
-            else product(first.terms, other.terms)
-        )
-        across = self._compare(table, pairs)
-        equalities = [x for x in across if x.operator == "=="]
-        keys = [key for size in range(4) for key in combinations(equalities, size)]
-        tests = [x for x in across if x.operator in ("<", ">")] + [
-            *table.list_modes([*first.terms, *other.terms])
-        ]
-        guards: list[Guard] = [*keys, *((*key, test) for key in keys if len(key) < 3 for test in tests)]
-        unequal = [table.compare(x.terms[0], "!=", x.terms[1]) for x in equalities if first is not second]
-        known = [*self._known[first, ""], *_rename(self._known[second, ""], SECOND)]
-        name = f"two_{first.name}" if first is second else f"{first.name}_and_{second.name}"
-        self._derive((first, other.loop), name, table, guards, [*across, *unequal], known)
+def relate_pair(vocabulary: Vocabulary, first: Subject, second: Subject, states: Sequence[Row]) -> Candidates:
+    """Derive what two subjects with the same key have in common. A variant has the second from another row.
 
-    def _derive(
-        self,
-        key: tuple[Subject, str],
-        name: str,
-        table: Table,
-        guards: Iterable[Guard],
-        conclusions: Iterable[Atom],
-        known: Known,
-    ) -> None:
-        for guard, conclusion in known:
-            table.assume(guard, conclusion)
-        clauses = table.find_clauses(guards, conclusions)
-        if not table.rows and (key[0].is_packet and not key[1].startswith(("all ", "w."))):
-            clauses = [((), Atom("False", "never", (), (), "", 0, 1), 1)]
-        self.candidates.append(Candidates(name, table.loop, clauses))
-        chosen = drop_implied(name, table.loop, clauses, ())
-        self._known[key] = [([atom.text for atom in guard], clause.conclusion) for clause, guard in chosen]
+    Packets of two classes that stay in the network for good are related only through their sender.
+    """
+    other, is_same = second.rename(), first is second
+    has_sender = not is_same and vocabulary.network == "sent"
+    loop = f"{first.loop} {other.loop}" + (" if p.sender == q.sender" if has_sender else "")
+    table = Table(vocabulary, loop, f"{first.variables}, {other.variables}", states)
+    rows, end = table.rows, -len(other.variables.split(","))
+    table = table.mix(
+        other.terms,
+        [
+            [(*a[:end], *b[end:]) for a, b in zip(rows, rows[n:] + rows[:n], strict=True)]
+            for n in (len(rows) // 3, len(rows) // 2)
+        ],
+    )
+    pairs = zip(first.terms, other.terms, strict=True) if is_same else product(first.terms, other.terms)
+    across = _compare(
+        table, (pair for pair in pairs if not (has_sender and "sender" in (pair[0].name, pair[1].name)))
+    )
+    equalities = [x for x in across if x.operator == "=="]
+    keys = [key for size in range(4) for key in combinations(equalities, size)]
+    tests = [x for x in across if x.operator in ("<", ">")] + [
+        x for x in table.list_modes(first.terms) if x.operator != ">"
+    ]
+    guards: list[Guard] = [*keys, *((*key, test) for key in keys if len(key) < 3 for test in tests)]
+    unequal = [table.compare(x.terms[0], "!=", x.terms[1]) for x in equalities if not is_same]
+    name = f"two_{first.name}" if is_same else f"{first.name}_and_{second.name}"
+    return table.find_clauses(name, guards, [*across, *unequal])
 
-    # -- atoms --
 
-    def _list_modes(self, table: Table, terms: Sequence[Term]) -> list[Atom]:
-        """Return the tests that divide the rows of a subject into cases."""
-        atoms = self._compare(table, combinations(terms, 2))
-        relations = [x for x in atoms if x.terms[0].is_node or _is_position_below(x)]
-        return [
-            x for x in (*table.list_modes(terms), *relations) if x.true & table.real and x.false & table.real
-        ]
+def _list_ranges(table: Table, terms: Sequence[Term]) -> Iterator[Atom]:
+    for term in (each for each in terms if isinstance(each.type, ty.IntType)):
+        if is_guessed(term.type):
+            yield table.test(term, ">=", 0)
+        for constant in _list_constants(table, term, is_added=False):
+            yield from (table.compare(term, relation, constant) for relation in ("<", "<=", ">="))
 
-    def _list_atoms(self, table: Table, terms: Sequence[Term]) -> list[Atom]:
-        atoms = [*table.list_modes(terms), *self._compare(table, combinations(terms, 2))]
-        for term in (each for each in terms if isinstance(each.type, ty.IntType)):
-            atoms += [table.test(term, ">=", 0)] if is_guessed(term.type) else []
-            for constant in self._list_constants(table, term, is_added=False):
-                atoms += [table.compare(term, relation, constant) for relation in ("<", "<=", ">=")]
-        return atoms
 
-    def _compare(self, table: Table, pairs: Iterable[tuple[Term, Term]]) -> list[Atom]:
-        atoms = []
-        for a, b in pairs:
-            if not (a.is_scalar and a.text != b.text and self._vocabulary.are_comparable(a, b)):
-                continue
+def _compare(table: Table, pairs: Iterable[tuple[Term, Term]]) -> list[Atom]:
+    atoms = []
+    for a, b in pairs:
+        if a.is_scalar and table.vocabulary.are_comparable(a, b):
             atoms.append(table.compare(a, "==", b))
             if isinstance(a.type, ty.SortType):
                 atoms.append(table.compare(a, "!=", b))
-            elif isinstance(a.type, ty.IntType):
+            elif table.vocabulary.is_ordered(a):
                 atoms += [table.compare(a, relation, b) for relation in ("<", ">", "<=", ">=")]
-                offsets: list[Term | int] = [1, *self._list_constants(table, a, is_added=True)]
+                offsets: list[Term | int] = [1, *_list_constants(table, a, is_added=True)]
                 atoms += [
                     table.compare(x, "<=", y, offset) for offset in offsets for x, y in ((a, b), (b, a))
                 ]
-        return atoms
-
-    def _list_constants(self, table: Table, term: Term, *, is_added: bool) -> list[Term]:
-        """Return the constants of the model that the program adds to an integer, or compares it with."""
-        names = (
-            self._vocabulary.quantities.list_constants(term.origin, is_added=is_added) if table.rows else []
-        )
-        return [
-            Term(f"self.{name}", name, LENGTH)
-            for name in names
-            if not (is_added and name in self._vocabulary.free)
-        ]
+    return atoms
 
 
-def _rename(known: Known, names: dict[str, str]) -> Known:
+def _list_constants(table: Table, term: Term, *, is_added: bool) -> list[Term]:
+    """Return the constants of the model that the program adds to an integer, or compares it with."""
+    vocabulary = table.vocabulary
+    names = vocabulary.quantities.list_constants(term.origin, is_added=is_added) if table.rows else []
     return [
-        ([rename(text, names) for text in guard], rename(conclusion, names)) for guard, conclusion in known
+        Term(f"self.{name}", name, LENGTH) for name in names if not (is_added and name in vocabulary.free)
     ]
-
-
-def _is_other_node(term: Term) -> bool:
-    return term.is_node and term.text != "n"
 
 
 def _is_position_below(atom: Atom) -> bool:
     position = {"<": atom.terms[0], ">": atom.terms[-1]}.get(atom.operator)
     return position is not None and position.name == "position"
-
-
-def _is_equal_number(atom: Atom) -> bool:
-    return atom.operator == "==" and isinstance(atom.terms[0].type, ty.IntType)
-
-
-def _is_link(atom: Atom) -> bool:
-    """True for a comparison under which a node may still be as a subject has left it, such as "in the same term"."""
-    is_other_node = atom.operator == "!=" and atom.terms[0].text == "m"
-    return is_other_node or _is_equal_number(atom) or _is_position_below(atom)

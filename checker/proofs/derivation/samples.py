@@ -7,6 +7,7 @@ from contextlib import suppress
 from functools import partial
 from itertools import islice
 from random import Random
+from types import SimpleNamespace
 from typing import Any
 
 from attrs import define, field
@@ -16,17 +17,24 @@ from checker.engine.simulation.cluster import DELIVER, ClusterNodes, Flooded, In
 from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, STORM, Message, Run
 from checker.frontend.declared import Declaration
 from checker.lang.node_handlers import parts_of
+from checker.lang.plain import field_names
 from checker.lang.system_cluster import TICK
 from checker.lang.values import order
 from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import with_each_quorum
 from checker.proofs.session import Session
 
-RUNS = (6, 40, 70, 12, 12)
-"""The number of runs at the smallest size, and at each of the next sizes."""
+STEPS = (200, 3000, 5000, 1000, 1000)
+"""The number of steps at the smallest size, and at each of the next sizes."""
+
+REBOOTS = 0.3
+"""The probability that a step of the system's own choice is a crash and a restart."""
 
 MAX_STEPS = 120
 """Maximum length of a run. Longer ones mostly repeat themselves with larger numbers."""
+
+MAX_DISTANCE = 12
+"""Maximum number of steps between a state and the earlier one in its row."""
 
 EXTRA_VALUES = 2
 """How much the free bounds are raised, so that clients have more to choose from."""
@@ -89,6 +97,9 @@ class AbstractNodes(ClusterNodes):
     def take_other_step(self, random: Random) -> None:
         """See `Nodes`."""
         self.tick()
+        if random.random() < REBOOTS:
+            self.crash(node := random.randrange(self.size), random)
+            self.restart(node)
         if self.instance.others:
             self.take_any(random.choice(self.instance.others), random)
 
@@ -125,17 +136,37 @@ def take_samples(declaration: Declaration, free: FreeConstants, session: Session
     smallest = max(1, sum(free.values[count] if isinstance(count, str) else count for count in counts))
     bounds = {name: free.values[name] + EXTRA_VALUES for name in free.upper_bounds}
     samples = []
-    for size, runs in enumerate(RUNS, smallest):
+    for size, steps in enumerate(STEPS, smallest):
         session.begin(f"deriving lemmas: simulating {size} nodes")
         raised = partial(with_each_quorum, declaration, free)
         variants = [*islice(raised({**bounds, "nodes": size}), 2)] or islice(raised({"nodes": size}), 2)
         for variant in variants:
             sample, random = Sample(Instance(variant, ())), Random(f"{session.seed} {size}")
-            for _ in range(runs):
+            for _ in range(steps // 8):  # a run may have no step to take
                 session.poll()
-                if not (start := variant.guard.call(sample.instance.start, random)):
+                if sample.instance.steps > steps or not (
+                    start := variant.guard.call(sample.instance.start, random)
+                ):
                     break
                 sample.states.append(start[0].world)
                 play(sample.instance, start[0].world, sample.record, random)
             samples += [sample] if sample.states else []
     return samples
+
+
+def list_rows(samples: Sequence[Sample], random: Random) -> list[tuple[Any, ...]]:
+    """Return the sampled states in random order, as rows without variables. They have dicts, which are faster to read."""
+    rows = []
+    for sample in samples:
+        fields = (
+            {name: getattr(state, name) for name in field_names(type(state))} for state in sample.states
+        )
+        states = [
+            SimpleNamespace(**x | {name: dict(x[name].pairs()) for name in ("nodes", "timers")})
+            for x in fields
+        ]
+        for index, state in enumerate(states):
+            earlier = states[max(0, index - random.randint(1, MAX_DISTANCE))]
+            rows.append((sample.instance.model, state, earlier, random.choice(states)))
+    random.shuffle(rows)
+    return rows

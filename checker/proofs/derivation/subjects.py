@@ -35,6 +35,10 @@ class Term:
     origin: str = ""
     needs: tuple[str, ...] = ()
     opposite: tuple[str, str] = ("", "")
+    is_incidental: bool = False
+    """True for a test that seldom tells the cases of another fact apart, such as whether a timer is set."""
+    is_lookup: bool = False
+    """True for the test whether a collection has a key."""
 
     @property
     def is_scalar(self) -> bool:
@@ -57,7 +61,7 @@ def make_test(text: str, name: str, operators: tuple[str, str], words: tuple[str
 class Subject:
     """The clauses of a comprehension, the variables that they bind, and the terms of what they range over.
 
-    A member of a node's collection has that node's subject as its `owner`. `network` is true for packets.
+    The subject for the members of a `collection` has that of the node or packet as its `owner`.
     """
 
     name: str
@@ -65,7 +69,12 @@ class Subject:
     variables: str
     terms: tuple[Term, ...]
     owner: Subject | None = None
+    collection: Term | None = None
     is_packet: bool = False
+
+    def is_mentioned_in(self, text: str) -> bool:
+        """False for an expression about a member that does not use it, and so belongs to the member's owner."""
+        return self.owner is None or rename(text, {"k": "", "v": ""}) != text
 
     def rename(self) -> Subject:
         """Return a copy whose variables differ from those of every subject."""
@@ -81,7 +90,7 @@ class Subject:
         return evolve(self, loop=rename(self.loop), variables=rename(self.variables), terms=tuple(terms))
 
 
-SECOND = {"p": "q", "r": "other", "n": "m", "s": "x", "k": "j", "v": "y"}
+SECOND = {"p": "q", "r": "other", "n": "m", "s": "t", "k": "j", "v": "y"}
 
 
 def rename(text: str, names: dict[str, str] = SECOND) -> str:
@@ -103,7 +112,12 @@ class Vocabulary:
     """The subjects and terms of one model. `classes` has those that they mention, and `imports` their modules."""
 
     def __init__(self, declaration: Declaration, program: Program, free: FreeConstants) -> None:
-        self.scope, self.quantities, self.free = Scope(declaration), Quantities(program), free
+        self.scope, self.quantities, self.free = (
+            Scope(declaration),
+            Quantities(evolve(program, properties=())),
+            free,
+        )
+        self.quantities.relate_keys()
         self.classes: dict[str, Any] = {}
         self.imports: dict[str, tuple[str, str]] = {}
         self._state: dict[str, Any] = dict(declaration.state.fields)
@@ -124,12 +138,14 @@ class Vocabulary:
         """True for terms of one type. Integers must also have the same bound, or meet somewhere in the program."""
         if isinstance(a.type, ty.IntType) and isinstance(b.type, ty.IntType):
             bounds = [bound_of(each.type).partition(" ")[0] for each in (a, b)]
-            if not (a.origin and b.origin):  # the key of a dict
-                return bounds[0] == bounds[1] and LENGTH not in (a.type, b.type)
-            return bounds[0] == bounds[1] != "" or self.quantities.share_class(a.origin, b.origin)
+            return bounds[0] == bounds[1] if all(bounds) else self.quantities.share_class(a.origin, b.origin)
         if isinstance(a.type, ty.BoolType) and isinstance(b.type, ty.BoolType):
             return bool(a.origin and b.origin)
         return (is_text(a.type) and is_text(b.type)) or getattr(a.type, "cls", a) is getattr(b.type, "cls", b)
+
+    def is_ordered(self, term: Term) -> bool:
+        """True for an integer that the program counts or compares, unlike one that it only passes on."""
+        return isinstance(term.type, ty.IntType) and self.quantities.is_ordered(term.origin)
 
     def is_single(self, role: Any) -> bool:
         """True for a role that exactly one node has."""
@@ -166,7 +182,10 @@ class Vocabulary:
             case ty.BoolType():
                 yield evolve(term, opposite=(f"not {text}", f"not_{name}"))
             case ty.SeqType():
-                yield from (term, Term(f"len({text})", f"{name}_length", LENGTH, f"len {term.origin}", needs))
+                yield from (
+                    term,
+                    Term(f"len({text})", f"{name}_length", key_type(term), f"len {term.origin}", needs),
+                )
             case ty.SetType() | ty.MapType():
                 yield term
                 yield make_test(
@@ -176,7 +195,13 @@ class Vocabulary:
                     self.format_quorums(text) if getattr(key_type(term), "cls", None) is NodeId else ()
                 ):
                     yield Term(
-                        quorum, f"{name}_quorum", BOOL, "", needs, (f"not {quorum}", f"no_{name}_quorum")
+                        quorum,
+                        f"{name}_quorum",
+                        BOOL,
+                        "",
+                        needs,
+                        (f"not {quorum}", f"no_{name}_quorum"),
+                        is_incidental=True,
                     )
             case ty.IntType() | ty.EnumType() | ty.SortType():
                 yield term
@@ -220,7 +245,10 @@ class Vocabulary:
             for x in timers_of(python_class(role.cls))
         ]
         down = make_test(f"{name} {{}} w.down", f"{prefix}{{}}", ("in", "not in"), ("down", "up"), *needs)
-        return [*self.list_fields(node, role, prefix, needs), *timers, down]
+        return [
+            *self.list_fields(node, role, prefix, needs),
+            *(evolve(x, is_incidental=True) for x in (*timers, down)),
+        ]
 
     def list_role_tests(self, terms: Iterable[Term]) -> list[Term]:
         """Return the tests for the role of each node that the terms name."""
@@ -232,20 +260,21 @@ class Vocabulary:
         """Yield whether each collection has each key that fits it, and the terms of the value there."""
         for whole in (each for each in collections if key_type(each) is not None):
             is_list, is_set = isinstance(whole.type, ty.SeqType), isinstance(whole.type, ty.SetType)
-            origin = f"len {whole.origin}" if is_list else whole.origin if is_set else ""
+            origin = f"len {whole.origin}" if is_list else whole.origin if is_set else f"key {whole.origin}"
             wanted = Term("", "", key_type(whole), origin)
             for key in (each for each in keys if self.are_comparable(wanted, each)):
                 needs, name = (*whole.needs, *key.needs), f"{whole.name}_at_{key.name}"
                 if not is_list:
                     text, words = f"{key.text} {{}} {whole.text}", f"{key.name}_{{}}_{whole.name}"
-                    yield (test := make_test(text, words, ("in", "not in"), ("in", "not_in"), *needs))
+                    test = make_test(text, words, ("in", "not in"), ("in", "not_in"), *needs)
+                    yield evolve(test, is_lookup=True)
                     if not is_set:
                         entry = f"{whole.text}[{key.text}]"
                         yield from self.walk(
                             Term(entry, name, whole.type.value, whole.origin, (*needs, test.text))
                         )
-                elif not key.text.startswith("len("):
-                    for index in (key.text,) if key.type is LENGTH else (key.text, f"{key.text} - 1"):
+                elif not key.text.startswith(("len(", "s.")):
+                    for index in (key.text,) if key.name == "position" else (key.text, f"{key.text} - 1"):
                         exists = (*needs, f"0 <= {index} < len({whole.text})")
                         yield from self.walk(
                             Term(f"{whole.text}[{index}]", name, whole.type.item, whole.origin, exists)
@@ -294,16 +323,18 @@ class Vocabulary:
                 case ty.MapType(key=key, value=value):
                     loop = f"k, v in {whole.text}.items()"
                     terms = [
-                        *self.walk(Term("k", "key", key)),
+                        *self.walk(Term("k", "key", key, f"key {whole.origin}")),
                         *self.walk(Term("v", "value", value, whole.origin)),
                     ]
                 case _:
                     loop = f"k, v in enumerate({whole.text})"
-                    position = Term("k", "position", LENGTH, f"len {whole.origin}")
+                    position = Term("k", "position", key_type(whole), f"len {whole.origin}")
                     terms = [position, *self.walk(Term("v", "item", whole.type.item, whole.origin))]
             loops = " if ".join([owner.loop, *whole.needs]) + f" for {loop}"
             variables = ", ".join(filter(None, [owner.variables, loop.partition(" in ")[0]]))
-            yield Subject(whole.name.removeprefix("history_"), loops.strip(), variables, tuple(terms), owner)
+            yield Subject(
+                whole.name.removeprefix("history_"), loops.strip(), variables, tuple(terms), owner, whole
+            )
 
 
 def key_type(term: Term) -> ty.FiniteType | None:
@@ -311,4 +342,6 @@ def key_type(term: Term) -> ty.FiniteType | None:
     match term.type:
         case ty.SetType(item=key) | ty.MapType(key=key):
             return key
-    return LENGTH if isinstance(term.type, ty.SeqType) else None
+        case ty.SeqType(text=limit):
+            return LENGTH if is_guessed(term.type) else ty.IntType(0, None, f"0 .. {limit}")
+    return None

@@ -10,9 +10,11 @@ from __future__ import annotations
 import json
 import operator
 from collections import defaultdict
-from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
+from copy import copy
 from enum import Enum
 from functools import cache, reduce
+from itertools import chain, starmap
 from random import Random
 from typing import Any
 
@@ -22,12 +24,16 @@ from checker.lang import types as ty
 from checker.lang.plain import is_guessed, is_text
 from checker.proofs.derivation.subjects import Term, Vocabulary, snake_case
 
-MAX_ROWS, VARIANTS = 6000, 12
+MAX_ROWS, VARIANTS = 3000, 12
 
-MIN_SUPPORT = 5
+MIN_SUPPORT = 8
 """A clause must apply to this many rows."""
 
-UNDEFINED = object()
+MIN_EXCLUDED = (1, 3, 15, 40, 40)
+"""How many further variants a clause must exclude, by the length of its guard. Of many long ones, some hold by chance."""
+
+Row = tuple[Any, ...]
+"""A model, its state, an earlier state of the same run, a state of any run, and then the values of the variables."""
 
 _WORDS = {"==": "is", "!=": "is_not", "<": "below", "<=": "at_most", ">": "above", ">=": "at_least"}
 _TESTS = dict(
@@ -37,144 +43,163 @@ _TESTS = dict(
 
 @frozen(eq=False)
 class Atom:
-    """A test of some terms, and the rows in which it is true and false. Where its `needs` fail, it is neither."""
+    """A test of some terms, and the rows in which it is true and false. Where a term is undefined, it is neither."""
 
     text: str
     name: str
-    needs: tuple[str, ...]
     terms: tuple[Term, ...]
     operator: str
     true: int
     false: int
 
-
-@frozen
-class Clause:
-    """A lemma: for each binding of `loop` that meets the premises, the conclusion holds."""
-
-    name: str
-    loop: str
-    premises: tuple[str, ...]
-    conclusion: str
-
     @property
-    def text(self) -> str:
-        """The lemma as an expression."""
-        condition = f" if {' and '.join(self.premises)}" if self.premises else ""
-        return f"all({self.conclusion} {self.loop}{condition})"
+    def needs(self) -> list[str]:
+        """The conditions under which it can be evaluated."""
+        return [text for term in self.terms for text in term.needs]
 
 
 Guard = tuple[Atom, ...]
 
 
-def state_clause(
-    subject: str, loop: str, guard: Guard, name: str, conclusion: str, needs: Iterable[str]
-) -> Clause:
-    """Return the clause that a guard implies a conclusion."""
-    premises = [*(text for atom in guard for text in (*atom.needs, atom.text)), *needs]
-    condition = f"_if_{'_and_'.join(atom.name for atom in guard)}" if guard else ""
-    return Clause(f"{subject}_{name}{condition}", loop, tuple(dict.fromkeys(premises)), conclusion)
+@frozen
+class Clause:
+    """A lemma, as a name and an expression."""
+
+    name: str
+    text: str
+
+
+def state_clause(name: str, loop: str, guard: Guard, conclusion: str, needs: Iterable[str]) -> Clause:
+    """Return the lemma that a guard implies a conclusion, for each binding of a loop in which that can be evaluated."""
+    premises = dict.fromkeys([*(text for atom in guard for text in (*atom.needs, atom.text)), *needs])
+    condition = f" if {' and '.join(premises)}" if premises else ""
+    suffix = f"_if_{'_and_'.join(atom.name for atom in guard)}" if guard else ""
+    return Clause(name + suffix, f"all({conclusion} {loop}{condition})")
+
+
+@frozen
+class Candidates:
+    """The implications that hold in one table, the best first, each with the variants that it excludes."""
+
+    subject: str
+    loop: str
+    implications: Sequence[tuple[Guard, Atom, int]]
+
+    def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
+        """Yield those that exclude a further variant. One that the prover has rejected makes room for weaker ones."""
+        covered = 0
+        for guard, atom, excluded in self.implications:
+            if (excluded & ~covered).bit_count() >= MIN_EXCLUDED[len(guard)]:
+                clause = state_clause(f"{self.subject}_{atom.name}", self.loop, guard, atom.text, atom.needs)
+                if clause not in rejected:
+                    covered |= excluded
+                    yield clause
 
 
 class Table:
-    """The rows of a loop in the first of the states, which come with their models."""
+    """The rows of a loop in the first of some states. Each term varies a little on its own, except after `mix`."""
 
-    def __init__(self, vocabulary: Vocabulary, loop: str, variables: str, states: Sequence[Any]) -> None:
-        self.vocabulary, self.loop, self._variables = vocabulary, loop, f"self, w, {variables}"
-        bind = self._compile("self, w", f"[({self._variables}) {loop}]")
-        self.rows: list[tuple[Any, ...]] = []
+    def __init__(self, vocabulary: Vocabulary, loop: str, variables: str, states: Sequence[Row]) -> None:
+        self.vocabulary, self._loop, self._variables = vocabulary, loop, "self, w, _earlier, _other"
+        bind = self.compile(f"[({self._variables}, {variables}) {loop}]")
+        self._variables += f", {variables}"
+        self.rows: list[Row] = []
         for state in states:
             self.rows += bind(*state)
             if len(self.rows) >= MAX_ROWS:
                 break
         self.real = (1 << len(self.rows)) - 1
-        self._open = ((1 << len(self.rows) * (VARIANTS + 1)) - 1) ^ self.real
         self._random = Random(0)
+        self._mixed: Collection[Term] = ()
+        self._variants: Sequence[Sequence[Row]] = ()
         self.list_values, self._split = cache(self._list_values), cache(self._split_rows)
-        self._atoms: dict[str, Atom] = {}
 
-    def _compile(self, parameters: str, body: str) -> Callable[..., Any]:
-        function: Callable[..., Any] = eval(f"lambda {parameters}: {body}", self.vocabulary.classes)  # noqa: S307 - names of fields and classes
-        return function
+    def mix(self, terms: Collection[Term], variants: Sequence[Sequence[Row]]) -> Table:
+        """Return a table whose variants evaluate some terms on other rows. A clause must relate those to the rest."""
+        table = copy(self)
+        table._mixed, table._variants, table._split = terms, variants, cache(table._split_rows)
+        return table
 
     def compile(self, text: str, needs: Sequence[str] = ()) -> Callable[..., Any]:
-        """Return an expression as a function of a row. It returns UNDEFINED where the needs fail."""
-        self.vocabulary.classes["UNDEFINED"] = UNDEFINED
-        return self._compile(self._variables, f"({text}) if {' and '.join(needs) or True} else UNDEFINED")
+        """Return an expression as a function of a row. It returns `...` where the needs fail."""
+        source = f"lambda {self._variables}: {format_guarded(text, needs)}"
+        function: Callable[..., Any] = eval(source, self.vocabulary.classes)  # noqa: S307 - names of fields and classes
+        return function
 
     def _list_values(self, term: Term) -> list[Any]:
-        evaluate = self.compile(term.text, term.needs)
-        return [evaluate(*row) for row in self.rows]
+        return list(starmap(self.compile(term.text, term.needs), self.rows))
 
     def _split_rows(self, term: Term) -> Mapping[Any, int]:
-        """Return the rows and variants in which a term has each value. An integer varies by a little."""
-        size, random, values = len(self.rows), self._random, self.list_values(term)
+        """Return the rows and variants in which a term has each value."""
+        values = self.list_values(term)
+        if term in self._mixed:
+            values = [*values, *starmap(self.compile(term.text, term.needs), chain(*self._variants))]
         codes = {value: chr(index) for index, value in enumerate(dict.fromkeys(values))}
         text, zeros = "".join(map(codes.__getitem__, reversed(values))), "0" * len(codes)
-        real = {x: int(text.translate(zeros[:i] + "1" + zeros[i + 1 :]), 2) for i, x in enumerate(codes)}
-        real.pop(UNDEFINED, None)
-        domain, rows = self._list_domain(term, real), defaultdict(int, real)
-        for copy in range(1, VARIANTS + 1):
-            varied = reduce(operator.and_, (random.getrandbits(size) for _ in range(2 + copy % 3)))
-            shift = (
-                random.choice((-1, 1, -1, 1, -2, 2))
-                if domain is None
-                else random.randrange(1, max(2, len(domain)))
-            )
+        split = {x: int(text.translate(zeros[:i] + "1" + zeros[i + 1 :]), 2) for i, x in enumerate(codes)}
+        split.pop(..., None)
+        if not self._variants:
+            return self._vary(term, split)
+        shifts = [
+            number * len(self.rows) for number in range(1 if term in self._mixed else len(self._variants) + 1)
+        ]
+        return {value: _union(rows << shift for shift in shifts) for value, rows in split.items()}
+
+    def _vary(self, term: Term, real: Mapping[Any, int]) -> Mapping[Any, int]:
+        size, random, rows = len(self.rows), self._random, defaultdict(int, real)
+        domain = sorted({*real, *list_constants(term)}, key=str)
+        for number in range(1, VARIANTS + 1):
+            varied = reduce(operator.and_, (random.getrandbits(size) for _ in range(2 + number % 3)))
+            shift = random.choice((-1, 1, -1, 1, -2, 2))
             for value, mask in real.items():
-                if domain is not None:
+                if not isinstance(term.type, ty.IntType):
                     other = domain[(domain.index(value) + shift) % len(domain)]
                 else:
                     other = value + shift if is_guessed(term.type) else max(value + shift, term.type.low or 0)
                 changed = 0 if term.text.startswith("self.") else mask & varied
-                rows[value] |= (mask ^ changed) << copy * size
-                rows[other] |= changed << copy * size
+                rows[value] |= (mask ^ changed) << number * size
+                rows[other] |= changed << number * size
         return rows
-
-    def _list_domain(self, term: Term, seen: Iterable[Any]) -> list[Any] | None:
-        if isinstance(term.type, ty.IntType):
-            return None
-        return sorted({*seen, *list_constants(term)}, key=str)
 
     # -- atoms --
 
     def compare(self, a: Term, relation: str, b: Term, offset: Term | int = 0) -> Atom:
         """Return the atom that compares one term with another, to which it adds a number or a constant."""
         amount = offset if isinstance(offset, int) else self.list_values(offset)[0]
-        true = false = 0
-        for left, left_rows in self._split(a).items():
-            passing = failing = 0
-            for right, rows in self._split(b).items():
-                if _TESTS[relation](left, right + amount if amount else right):
-                    passing |= rows
-                else:
-                    failing |= rows
-            true, false = true | left_rows & passing, false | left_rows & failing
-        extra = f" + {getattr(offset, 'text', offset)}" if offset else ""
-        text, name = f"{a.text} {relation} {b.text}{extra}", f"{a.name}_{_WORDS[relation]}_{b.name}"
-        name += f"_plus_{getattr(offset, 'name', offset)}" if offset else ""
-        return self._add(Atom(text, name, (*a.needs, *b.needs), (a, b), relation, true, false))
+        true, test = 0, _TESTS[relation]
+        for left, rows in self._split(a).items():
+            passing = [
+                x for right, x in self._split(b).items() if test(left, right + amount if amount else right)
+            ]
+            true |= rows & _union(passing)
+        defined = _union(self._split(a).values()) & _union(self._split(b).values())
+        text, name = f"{a.text} {relation} {b.text}", f"{a.name}_{_WORDS[relation]}_{b.name}"
+        if offset:
+            text += f" + {getattr(offset, 'text', offset)}"
+            name += f"_plus_{getattr(offset, 'name', offset)}"
+        return Atom(text, name, (a, b), relation, true, defined ^ true)
 
     def test(self, term: Term, relation: str, value: Any) -> Atom:
         """Return the atom that compares a term with a constant."""
         split = self._split(term)
-        true = reduce(operator.or_, (rows for x, rows in split.items() if _TESTS[relation](x, value)), 0)
+        true = _union(rows for x, rows in split.items() if _TESTS[relation](x, value))
         text, name = format_test(self.vocabulary, term, relation, value)
-        false = reduce(operator.or_, split.values(), 0) ^ true
-        return self._add(Atom(text, name, term.needs, (term,), relation, true, false))
+        return Atom(text, name, (term,), relation, true, _union(split.values()) ^ true)
 
-    def _add(self, atom: Atom) -> Atom:
-        return self._atoms.setdefault(atom.text, atom)
+    def adopt(self, atom: Atom) -> Atom:
+        """Return an atom of another table, evaluated in this one."""
+        split = self._split(Term(atom.text, "", ty.BoolType(), needs=tuple(atom.needs)))
+        return Atom(atom.text, atom.name, atom.terms, atom.operator, split.get(True, 0), split.get(False, 0))
 
     def list_modes(self, terms: Iterable[Term]) -> Iterator[Atom]:
-        """Yield the tests of each flag and enumeration, and whether each integer is 0, which often stands for none."""
+        """Yield the tests of each flag and enumeration, and whether each counter is 0, which often stands for none."""
         for term in terms:
             constants = list_constants(term)
             yield from (self.test(term, "==", value) for value in constants)
             yield from (self.test(term, "!=", value) for value in constants if len(constants) > 2)
             if (
-                isinstance(term.type, ty.IntType)
-                and term.origin
+                self.vocabulary.is_ordered(term)
+                and not any(need.startswith("0 <= ") for need in term.needs)
                 and (is_guessed(term.type) or not term.type.low)
             ):
                 yield from (self.test(term, relation, 0) for relation in ("==", ">"))
@@ -190,38 +215,33 @@ class Table:
                 distinct.setdefault(rows & self.real, (guard, rows))
         return list(distinct.values())
 
-    def assume(self, guard: Sequence[str], conclusion: str) -> None:
-        """Exclude the variants that violate a known clause, if the table has its atoms."""
-        atoms = [self._atoms.get(text) for text in (conclusion, *guard)]
-        if atoms[0] is not None and None not in atoms:
-            self._open &= ~reduce(operator.and_, (atom.true for atom in atoms[1:] if atom), atoms[0].false)
-
-    def find_clauses(
-        self, guards: Iterable[Guard], conclusions: Iterable[Atom]
-    ) -> list[tuple[Guard, Atom, int]]:
-        """Return the implications that hold in every row, each with the variants that it excludes. The best come first."""
+    def find_clauses(self, subject: str, guards: Iterable[Guard], conclusions: Iterable[Atom]) -> Candidates:
+        """Return the implications that hold in every row. A loop without any row may be impossible."""
+        if not self.rows:
+            return Candidates(subject, self._loop, [((), Atom("False", "never", (), "", 0, 1), 1)])
         found = []
         goals = [(x, x.true & self.real, x.false & self.real) for x in dict.fromkeys(conclusions)]
         for guard, rows in self.list_guards(guards):
-            real, variants = rows & self.real, rows & self._open
+            real = rows & self.real
             for atom, true, false in goals:
-                if not real & false and (bool(guard) == bool(false)) and (excluded := variants & atom.false):
-                    if (real & true).bit_count() >= MIN_SUPPORT:
-                        found.append((guard, atom, excluded))
-        return sorted(found, key=lambda each: (len(each[0]), -each[2].bit_count()))
+                is_implied = not real & false and (excluded := rows & atom.false)
+                if (
+                    is_implied
+                    and excluded.bit_count() >= MIN_EXCLUDED[len(guard)]
+                    and (real & true).bit_count() >= MIN_SUPPORT
+                ):
+                    found.append((guard, atom, excluded))
+        found.sort(key=lambda each: (len(each[0]), -each[2].bit_count()))
+        return Candidates(subject, self._loop, found)
 
 
-def drop_implied(
-    subject: str, loop: str, clauses: Iterable[tuple[Guard, Atom, int]], rejected: Container[Clause]
-) -> Iterator[tuple[Clause, Guard]]:
-    """Yield the clauses that exclude a variant which no earlier one excludes."""
-    covered = 0
-    for guard, atom, excluded in clauses:
-        if excluded & ~covered:
-            clause = state_clause(subject, loop, guard, atom.name, atom.text, atom.needs)
-            if clause not in rejected:
-                covered |= excluded
-                yield clause, guard
+def _union(masks: Iterable[int]) -> int:
+    return reduce(operator.or_, masks, 0)
+
+
+def format_guarded(text: str, needs: Sequence[str]) -> str:
+    """Return an expression that is `...` where the needs of another fail."""
+    return f"(({text}) if {' and '.join(needs)} else ...)" if needs else f"({text})"
 
 
 def list_constants(term: Term) -> Sequence[Any]:
@@ -236,5 +256,9 @@ def format_test(vocabulary: Vocabulary, term: Term, relation: str, value: Any) -
     if isinstance(value, bool):
         return (term.text, term.name) if value else term.opposite
     word = value.name if isinstance(value, Enum) else str(value)
-    literal = f"{vocabulary.refer_to(type(value))}.{word}" if isinstance(value, Enum) else json.dumps(value)
+    literal = (
+        f"{vocabulary.refer_to(type(value))}.{word}"
+        if isinstance(value, Enum)
+        else json.dumps(value, ensure_ascii=False)
+    )
     return f"{term.text} {relation} {literal}", f"{term.name}_{_WORDS[relation]}_{snake_case(word)}"

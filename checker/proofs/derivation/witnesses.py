@@ -11,9 +11,9 @@ patterns that each row has gives the largest that all rows have.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Sequence
-from functools import cache
-from itertools import islice
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from functools import cache, partial
+from itertools import combinations, islice, starmap
 from typing import Any
 
 from attrs import frozen
@@ -22,10 +22,10 @@ from checker.lang import types as ty
 from checker.proofs.derivation.facts import Analysis
 from checker.proofs.derivation.subjects import Subject, Term, Vocabulary, rename
 from checker.proofs.derivation.tables import (
-    UNDEFINED,
     Clause,
     Guard,
     Table,
+    format_guarded,
     format_test,
     list_constants,
     state_clause,
@@ -52,13 +52,13 @@ class Equation:
 
 @frozen
 class Alternatives:
-    """Clauses that hold in the samples, the strongest first."""
+    """Clauses, the strongest first, each with a function that tests it on the samples."""
 
-    clauses: Sequence[Clause]
+    clauses: Sequence[tuple[Clause, Callable[[], bool]]]
 
     def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
-        """Yield the first that the prover has not rejected."""
-        return islice((clause for clause in self.clauses if clause not in rejected), 1)
+        """Yield the first that holds, and that the prover has not rejected."""
+        return islice((clause for clause, holds in self.clauses if clause not in rejected and holds()), 1)
 
 
 class WitnessFinder:
@@ -81,9 +81,7 @@ class WitnessFinder:
             for value in list_constants(slot):
                 test = rename(format_test(vocabulary, slot, "==", value)[0], NAMES)
                 self._equations.append(Equation(slot, test, constant=value))
-        values = ", ".join(
-            f"({x.text}) if {' and '.join(x.needs) or True} else UNDEFINED" for x in self._slots
-        )
+        values = ", ".join(format_guarded(x.text, x.needs) for x in self._slots)
         self._list_items = own.table.compile(f"{{({values or None},) {witness.loop}}}")
         self._match = cache(self._list_patterns)
 
@@ -92,7 +90,7 @@ class WitnessFinder:
         table, bits = self._own.table, {slot: defaultdict[Any, int](int) for slot in self._slots}
         for index, equation in enumerate(self._equations):
             value = equation.constant if equation.term is None else table.list_values(equation.term)[row]
-            if value is not UNDEFINED:
+            if value is not ...:
                 bits[equation.slot][value] |= 1 << index
         columns = list(bits.values())
         return _keep_largest(
@@ -102,7 +100,10 @@ class WitnessFinder:
     def find(self) -> Iterator[Alternatives]:
         """Yield the claims for each guard, unless a wider guard has the same."""
         table, found = self._own.table, list[tuple[int, int]]()
-        guards = [(guard, rows & table.real) for guard, rows in table.list_guards(self._own.guards)]
+        guards = [
+            (guard, rows & table.real)
+            for guard, rows in table.list_guards([(), *combinations(self._own.modes, 1)])
+        ]
         for guard, mask in sorted(guards, key=lambda each: -each[1].bit_count()):
             if guard and mask.bit_count() < MIN_ROWS:
                 continue
@@ -124,24 +125,37 @@ class WitnessFinder:
         rows = [*(row for row in rows if len(row[1].nodes) == self._smallest), *rows[:MAX_ROWS]][
             : 2 * MAX_ROWS
         ]
+        if (
+            not any(self._own.subject.is_mentioned_in(x.term.text) for x in equations.values() if x.term)
+            and self._own.subject.owner
+        ):
+            return
         needs = [text for x in equations.values() if x.term for text in x.term.needs]
 
-        def state(forms: Iterable[tuple[str, str]]) -> Alternatives:
-            subject, clauses = self._own.subject, []
-            for word, text in forms:
-                if all(map(table.compile(text, needs), *zip(*rows, strict=True))):
-                    clauses.append(
-                        state_clause(
-                            subject.name, subject.loop, guard, f"has_{word}{self._witness.name}", text, needs
-                        )
-                    )
-            return Alternatives(clauses)
+        def holds(text: str) -> bool:
+            return all(starmap(table.compile(text, needs), rows))
 
+        def state(forms: Iterable[tuple[str, str]]) -> Alternatives:
+            subject, witness = self._own.subject, self._witness.name
+            return Alternatives(
+                [
+                    (
+                        state_clause(f"{subject.name}_has_{word}{witness}", subject.loop, guard, text, needs),
+                        partial(holds, text),
+                    )
+                    for word, text in forms
+                ]
+            )
+
+        some = [("", self._format_some(equations.values()))]
+        for voter in (slot for slot in self._slots if slot.is_node and slot not in equations):
+            forms = self._list_quorums(voter, list(equations.values()))
+            if voter.text == "p.to":  # a broadcast of a single node sends nothing
+                some += forms if self._own.subject.variables[0] == "n" else ()
+            else:
+                yield state(forms)
         if any(x.term for x in equations.values()) or not guard:
-            yield state([("", self._format_some(equations.values()))])
-        voters = [slot for slot in self._slots if slot.is_node and slot not in equations]
-        for voter in voters:
-            yield state(self._list_quorums(voter, list(equations.values())))
+            yield state(some)
 
     def _format_some(self, equations: Iterable[Equation]) -> str:
         tests = (

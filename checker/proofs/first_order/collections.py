@@ -30,12 +30,14 @@ from checker.proofs.first_order.values import (
     CollectionValue,
     Member,
     MemberGenerator,
+    Options,
     Record,
     Size,
     Table,
     Value,
     cases_with_tag,
     member,
+    tag,
 )
 
 # -- all collections --
@@ -220,6 +222,9 @@ def _put(m: Evaluator, node: nodes.Put, env: Environment) -> Value:
     m.fail(neg(within(m, table.key, key)))
 
     old = table.at(key) if isinstance(value, Record) else None
+    if isinstance(old, Options):  # a path through a handler knows the role of its node
+        cases = ((condition, case) for condition, case in old.cases if tag(case) is tag(value))
+        old = next((case for condition, case in cases if m.decide(condition) == TRUE), old)
 
     @cache
     def at(other: Value) -> Value:
@@ -233,14 +238,19 @@ def _overwrite(m: Evaluator, same_key: Formula, old: Value | None, new: Value, o
     """Select between the `new` value at a key and an `other` entry. A field that keeps its `old` value needs no case."""
     if new is old:
         return other
-    if (
-        isinstance(old, Record)
-        and isinstance(new, Record)
-        and isinstance(other, Record)
-        and old.cls is new.cls is other.cls
-    ):
-        fields = [(name, _overwrite(m, same_key, old[name], part, other[name])) for name, part in new.fields]
-        return Record(new.cls, tuple(fields))
+    if isinstance(old, Record) and isinstance(new, Record) and old.cls is new.cls:
+        if isinstance(other, Options):  # at the same key, only a case of this class can apply
+            return Options(
+                tuple(
+                    (condition, _overwrite(m, same_key, old, new, case) if tag(case) is old.cls else case)
+                    for condition, case in other.cases
+                )
+            )
+        if isinstance(other, Record) and other.cls is old.cls:
+            fields = [
+                (name, _overwrite(m, same_key, old[name], part, other[name])) for name, part in new.fields
+            ]
+            return Record(new.cls, tuple(fields))
     return select(m, [(same_key, new), (neg(same_key), other)])
 
 

@@ -82,7 +82,7 @@ def schedule_attempts(conditions: int, efforts: Sequence[Effort]) -> list[tuple[
     """
     several = conditions > 1 and len(efforts) > len(QUICK)
     first = [(effort, 0) for effort in efforts[: len(QUICK)]] if several else []
-    if efforts[0].encoding == "triggers":
+    if efforts[0].encoding == "triggers" and len(efforts) > 1:
         first[:0] = [(efforts[0], 0), (efforts[0], conditions - 1)]
     rest = [(effort, index) for effort in efforts for index in range(conditions)]
     return list(dict.fromkeys((*first, *rest)))

@@ -308,7 +308,7 @@ class InductionProver:
                 else:
                     unproved.append(claim)
             conditions = (self._conditions(result, claim, guess=guess | self._needed) for claim in unproved)
-            if is_whole or efforts is OPTIONAL:
+            if is_whole and not self._optional:
                 conditions = (each[:1] + each[1:][-1:] for each in conditions)
             with closing(self._prove_each(conditions, WHOLE if is_whole else efforts)) as answers:
                 yield from zip(unproved, answers, strict=False)
@@ -372,7 +372,7 @@ class InductionProver:
             return [Condition(claim, {})]
         uses_derived = claim.after is not None and not without
         assumed = {
-            name: self.claims.hypothesis(name, claim.after)
+            name: self.claims.hypothesis(name, None if name in self._optional else claim.after)
             for name in result.invariant
             if name in self.claims.pre_state
             and (uses_derived or name not in result.derived)
@@ -392,10 +392,17 @@ class InductionProver:
         if uses_derived:  # derived properties are the most concise hypotheses
             hypotheses = {name: formula for name, formula in assumed.items() if name in result.derived}
             conditions = [Condition(claim, hypotheses, boundary)]
-        for max_depth in sorted({0, *(_alternation_depth(formula) for formula in assumed.values())}):
-            hypotheses = {
-                name: formula for name, formula in assumed.items() if _alternation_depth(formula) <= max_depth
+        own = {name: formula for name, formula in assumed.items() if name not in self._optional}
+        depths = sorted({0, *map(_alternation_depth, own.values())})
+        tiers = [{name: x for name, x in own.items() if _alternation_depth(x) <= depth} for depth in depths]
+        if len(own) < len(assumed):
+            likely = {
+                name: x
+                for name, x in assumed.items()
+                if name in own or name in self._needed or not _alternation_depth(x)
             }
+            tiers = [likely, assumed]
+        for hypotheses in tiers:
             if not conditions or hypotheses != conditions[-1].assumed:
                 conditions.append(Condition(claim, hypotheses, boundary))
         return conditions

@@ -4,33 +4,54 @@ Invariants:
 
 - Compound formulas are built only by `conj`, `disj`, `neg`, `exists` and `forall`, which also simplify them.
 - Only atoms are negated.
+- Equal terms and formulas are one object, which is never changed.
 - Bound variables are named after the height of their quantifier, so alpha-equivalent formulas are equal. Free
   variables have unique names (see `fresh`), so they are never captured.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import lru_cache
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache, partial
 from itertools import count
 from typing import Any
+from weakref import ref
 
-from attrs import field, frozen
+from attrs import define, field
 
 from checker.lang.errors import InternalError
 from checker.proofs.first_order.polling import poll
 
 
-@frozen(cache_hash=True)
-class Sort:
+class _Interned(type):
+    """Keeps one instance for equal arguments. Comparing and hashing formulas then takes no Python code at all."""
+
+    def __init__(cls, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        cls._instances: dict[tuple[Any, ...], ref[Any]] = {}
+        cls._defaults: tuple[Any, ...] = getattr(cls.__init__, "__defaults__", None) or ()  # type: ignore[misc]
+        cls._arity = len(getattr(cls, "__match_args__", ()))
+
+    def __call__(cls, *key: Any) -> Any:
+        if len(key) < cls._arity:
+            key += cls._defaults[len(key) - cls._arity :]
+        known = cls._instances.get(key)
+        if known is None or (instance := known()) is None:
+            instance = super().__call__(*key)
+            cls._instances[key] = ref(instance, partial(cls._instances.pop, key))
+        return instance
+
+
+@define(eq=False)
+class Sort(metaclass=_Interned):
     """A sort. `of` is the Python class of its members, which distinguishes sorts that have the same name."""
 
     name: str
     of: Any
 
 
-@frozen(cache_hash=True)
-class Symbol:
+@define(eq=False)
+class Symbol(metaclass=_Interned):
     """A function symbol, or a relation symbol if `result` is None. A function without arguments is a constant.
 
     `label` distinguishes symbols that have the same display name.
@@ -42,8 +63,8 @@ class Symbol:
     label: tuple[Any, ...] = ()
 
 
-@frozen(cache_hash=True)
-class Variable:
+@define(eq=False)
+class Variable(metaclass=_Interned):
     """A variable, bound by a quantifier or free."""
 
     name: str
@@ -55,16 +76,16 @@ class Variable:
         return frozenset((self,))
 
 
-@frozen(cache_hash=True)
-class Apply:
+@define(eq=False)
+class Apply(metaclass=_Interned):
     """A function applied to terms, or a constant."""
 
     symbol: Symbol
     arguments: tuple[Term, ...] = ()
-    free: frozenset[Variable] = field(init=False, eq=False, repr=False)
+    free: frozenset[Variable] = field(init=False, repr=False)
 
     def __attrs_post_init__(self) -> None:
-        object.__setattr__(self, "free", _free(self.arguments))
+        self.free = _free(self.arguments)
 
     @property
     def sort(self) -> Sort:
@@ -76,61 +97,59 @@ class Apply:
 Term = Variable | Apply
 
 
-class Formula:
+class Formula(metaclass=_Interned):
     """Base class of formulas. `free` holds the free variables, and `height` is the quantifier nesting depth."""
 
-    __slots__ = ()
+    __slots__ = ("free", "height", "negation")
     free: frozenset[Variable]
     height: int
+    negation: Formula | None
 
 
-@frozen(cache_hash=True)
+@define(eq=False)
 class Atom(Formula):
     """A possibly negated relation between terms. If `symbol` is None, it is an equality of two terms."""
 
     symbol: Symbol | None
     arguments: tuple[Term, ...]
     positive: bool = True
-    free: frozenset[Variable] = field(init=False, eq=False, repr=False)
-    height: int = field(init=False, eq=False, repr=False, default=0)
 
     def __attrs_post_init__(self) -> None:
-        object.__setattr__(self, "free", _free(self.arguments))
+        self.free, self.height, self.negation = _free(self.arguments), 0, None
 
 
-@frozen(cache_hash=True)
+@define(eq=False)
 class Junction(Formula):
     """A conjunction (if `every`) or a disjunction. TRUE and FALSE are the empty ones."""
 
     every: bool
     parts: tuple[Formula, ...]
-    free: frozenset[Variable] = field(init=False, eq=False, repr=False)
-    height: int = field(init=False, eq=False, repr=False)
 
     def __attrs_post_init__(self) -> None:
-        object.__setattr__(self, "free", _free(self.parts))
-        object.__setattr__(self, "height", max((part.height for part in self.parts), default=0))
+        self.free, self.negation = _free(self.parts), None
+        self.height = max([part.height for part in self.parts], default=0)
 
 
-@frozen(cache_hash=True)
+@define(eq=False)
 class Quantified(Formula):
     """A universally (if `every`) or existentially quantified formula."""
 
     every: bool
     variables: tuple[Variable, ...]
     body: Formula
-    free: frozenset[Variable] = field(init=False, eq=False, repr=False)
-    height: int = field(init=False, eq=False, repr=False)
 
     def __attrs_post_init__(self) -> None:
-        object.__setattr__(self, "free", self.body.free - frozenset(self.variables))
-        object.__setattr__(self, "height", self.body.height + 1)
+        self.free, self.height, self.negation = (
+            self.body.free.difference(self.variables),
+            self.body.height + 1,
+            None,
+        )
 
 
 def _free(parts: Sequence[Term | Formula]) -> frozenset[Variable]:
     if not parts:
         return frozenset()
-    return parts[0].free if len(parts) == 1 else frozenset().union(*(part.free for part in parts))
+    return parts[0].free if len(parts) == 1 else frozenset().union(*[part.free for part in parts])
 
 
 TRUE = Junction(True, ())
@@ -150,65 +169,61 @@ def disj(parts: Iterable[Formula]) -> Formula:
     return _junction(False, parts)
 
 
-_Unsigned = tuple[Symbol | None, tuple[Term, ...]]
-"""An atom without its sign."""
-
-
 def _junction(every: bool, parts: Iterable[Formula]) -> Formula:
-    poll()
     operands: dict[Formula, None] = {}
-    signs: dict[_Unsigned, bool] = {}
+    has_atoms = has_junctions = False
     for part in parts:
-        inner = part.parts if isinstance(part, Junction) and part.every == every else (part,)
-        for operand in inner:
-            if isinstance(operand, Junction) and not operand.parts:  # the absorbing constant
-                return operand
-            if (
-                isinstance(operand, Atom)
-                and signs.setdefault((operand.symbol, operand.arguments), operand.positive)
-                != operand.positive
-            ):
-                return FALSE if every else TRUE
+        for operand in part.parts if type(part) is Junction and part.every == every else (part,):
+            if type(operand) is Atom:
+                if (operand.negation or neg(operand)) in operands:
+                    return FALSE if every else TRUE
+                has_atoms = True
+            elif type(operand) is Junction:
+                if not operand.parts:  # the absorbing constant
+                    return operand
+                has_junctions = True
             operands[operand] = None
-    if signs and len(signs) < len(operands):
-        simplified = [_absorb(operand, signs) for operand in operands]
-        if any(operand is None or operand not in operands for operand in simplified):
-            return _junction(every, (operand for operand in simplified if operand is not None))
-    kept = tuple(operands)
-    return kept[0] if len(kept) == 1 else Junction(every, kept)
+    if len(operands) < 2:
+        return next(iter(operands), TRUE if every else FALSE)
+    poll()
+    if has_atoms and has_junctions:
+        simplified = [_absorb(operand, operands) for operand in operands]
+        if not all(map(operands.__contains__, simplified)):
+            return _junction(every, filter(None, simplified))
+    return Junction(every, tuple(operands))
 
 
-def _absorb(formula: Formula, signs: Mapping[_Unsigned, bool]) -> Formula | None:
+def _absorb(formula: Formula, siblings: Container[Formula]) -> Formula | None:
     """Simplify a nested junction using its sibling atoms; return None if they absorb it.
 
     For example, `p and (q or not p)` becomes `p and q`, and `p and (q or p)` becomes `p`.
     """
-    if not isinstance(formula, Junction):
+    if type(formula) is not Junction:
         return formula
     kept = []
     for part in formula.parts:
-        if not isinstance(part, Atom):
-            kept.append(part)
-            continue
-        sign = signs.get((part.symbol, part.arguments))
-        if sign is None:
-            kept.append(part)
-        elif sign == part.positive:
+        if type(part) is Atom and part in siblings:
             return None
+        if type(part) is not Atom or (part.negation or neg(part)) not in siblings:
+            kept.append(part)
     return formula if len(kept) == len(formula.parts) else _junction(formula.every, kept)
 
 
 def neg(formula: Formula) -> Formula:
     """Return the negation of a formula, pushed down to the atoms."""
-    match formula:
-        case Atom():
-            return Atom(formula.symbol, formula.arguments, not formula.positive)
-        case Junction():
-            poll()
-            return Junction(not formula.every, tuple(map(neg, formula.parts)))
-        case Quantified():
-            return Quantified(not formula.every, formula.variables, neg(formula.body))
-    raise TypeError(formula)
+    if (negation := formula.negation) is None:
+        match formula:
+            case Atom():
+                negation = Atom(formula.symbol, formula.arguments, not formula.positive)
+            case Junction():
+                poll()
+                negation = Junction(not formula.every, tuple(map(neg, formula.parts)))
+            case Quantified():
+                negation = Quantified(not formula.every, formula.variables, neg(formula.body))
+            case _:
+                raise TypeError(formula)
+        formula.negation, negation.negation = negation, formula
+    return negation
 
 
 def parts(formula: Formula) -> tuple[Formula, ...]:

@@ -41,6 +41,8 @@ class Quantities:
         self._calls: dict[tuple[str, tuple[Value, ...]], Value] = {}
         self._signs: set[tuple[str, str]] = set()
         self._tallies: set[str] = set()
+        self._ordered: set[Origin] = set()
+        self._keys: list[tuple[Value, Value]] = []
         self.indexed: set[str] = set()
         for action in (*program.initial, *program.actions):
             names: dict[str, Value] = {}
@@ -64,6 +66,16 @@ class Quantities:
     def share_class(self, left: str, right: str) -> bool:
         """Like `are_related`, for two origins."""
         return bool(self._classes[left] == self._classes[right])
+
+    def relate_keys(self) -> None:
+        """Give the keys of each dict an origin of their own, such as `key votes`, and relate it to those looked up."""
+        for table, key in self._keys:
+            self._relate(frozenset(f"key {each}" for each in _flatten([table]) if isinstance(each, str)), key)
+
+    def is_ordered(self, origin: str) -> bool:
+        """True for a length, and for an integer related to one that is added, ordered or compared with a number."""
+        names = (name for name in self._ordered if isinstance(name, str))
+        return origin.startswith("len ") or any(self.share_class(origin, name) for name in names)
 
     def is_index(self, origin: str) -> bool:
         """True if an integer is related to the length of a list that the program indexes."""
@@ -139,6 +151,12 @@ class Quantities:
         return self._combine(node, [self._visit(operand, names) for operand in operands(node)])
 
     def _combine(self, node: ir.Expr, values: list[Value]) -> Value:
+        if isinstance(node, ir.Less | ir.Extreme | ir.Arithmetic) or (
+            isinstance(node, ir.Equal)
+            and any(isinstance(each, ir.Literal) for each in operands(node))
+            and any(isinstance(x, Term) for x in _flatten(values))
+        ):
+            self._ordered |= _flatten(values)
         match node:
             case ir.Field():
                 return frozenset([node.name])
@@ -160,6 +178,7 @@ class Quantities:
             case ir.Item() if isinstance(values[0], tuple) and node.position < len(values[0]):
                 return values[0][node.position]
             case ir.Length():
+                self._ordered |= _lengths(values[0])
                 if not isinstance(node.collection.type, ty.SeqType):
                     self._tallies.update(map(str, _lengths(values[0])))
                 return _lengths(values[0])
@@ -169,6 +188,7 @@ class Quantities:
                     self.indexed.update(each for each in _flatten(values[:1]) if isinstance(each, str))
                 return values[0]
             case ir.Get() | ir.Put():
+                self._keys.append((values[0], values[1]))
                 return reduce(_join, values[2:], values[0])
             case ir.Arithmetic(operator="+" | "-" as sign):
                 self._signs.update((each, sign) for each in _flatten(values[:1]) if isinstance(each, str))
