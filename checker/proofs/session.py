@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from math import inf
+from typing import TypeVar
 
 import psutil
 from attrs import define, evolve, field, frozen
@@ -23,6 +24,8 @@ from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import Circuit, Lit
 from checker.result.diagnostics import Diagnostic, StopReason
 from checker.result.proof import InductionFailure, Obligation, ProofProgress, ProofSink
+
+T = TypeVar("T")
 
 DEFAULT_QUERY_S = 120.0
 """Default time limit for one query."""
@@ -178,12 +181,11 @@ class Session:
         self.expected = (tuple(conjuncts), tuple(map(self.title, actions)))
         self.report_progress()
 
-    @contextmanager
-    def detour(self) -> Iterator[None]:
-        """Return to the current phase after a block that begins others."""
+    def call_aside(self, function: Callable[[], T]) -> T:
+        """Call a function that begins other phases, and then return to the current one."""
         phase, expected = self.phase, self.expected
         try:
-            yield
+            return function()
         finally:
             self.phase, self.expected = phase, expected
 

@@ -15,12 +15,14 @@ from checker.compiler.compile_model import ModelCompiler
 from checker.frontend.declared import Declaration, Property
 from checker.lang import source
 from checker.lang.errors import SpecError
+from checker.lang.type_parts import all_parts
+from checker.lang.types import SeqType
 from checker.proofs.derivation.counterexamples import CounterexampleFinder
 from checker.proofs.derivation.facts import analyse, relate_pair, relate_to_nodes
 from checker.proofs.derivation.samples import Sample, list_rows, take_samples
 from checker.proofs.derivation.subjects import Vocabulary
 from checker.proofs.derivation.tables import Candidates, Clause
-from checker.proofs.derivation.witnesses import Alternatives, WitnessFinder
+from checker.proofs.derivation.witnesses import Alternatives, find_witnesses
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.lemmas.formatting import format_method
 from checker.proofs.session import Session
@@ -50,7 +52,11 @@ class NodeAdviser:
         self._functions: dict[str, Callable[..., Any]] = {}
         self._groups: dict[str, Candidates | Alternatives] = {}
         self._rejected: set[Clause] = set()
-        self._has_derived = False
+        self._has_lists = any(
+            isinstance(part, SeqType) and part.text != "nodes" for part in all_parts(declaration.state)
+        )
+        self._stages = 2 if self._has_lists else 1
+        """Lemmas about each position of a list are many, so they come only if the others are not enough."""
 
     @cached_property
     def _samples(self) -> Sequence[Sample]:
@@ -70,12 +76,13 @@ class NodeAdviser:
 
     def derive(self) -> Sequence[str]:
         """See `Adviser`. Raises GoalViolated."""
-        if self._has_derived or not self._samples:
+        if self._stages == 0 or not self._samples:
             return ()
-        self._has_derived = True
+        self._stages -= 1
         for goal in self._goals:
             if (instance := self._finder.find_violation(goal)) is not None:
                 raise GoalViolated(goal, instance)
+        self._vocabulary.has_positions = self._has_lists and self._stages == 0
         return [name for group in self._list_groups() for name in self._add(group)]
 
     def replace(self, name: str) -> Sequence[str]:
@@ -115,10 +122,7 @@ class NodeAdviser:
             own = analyse(vocabulary, subject, states)
             yield own.facts
             yield from relate_to_nodes(own, states) if own.table.rows else ()
-            for witness in (each for each in witnesses if each is not subject):
-                yield from WitnessFinder(
-                    vocabulary, own, witness, len(self._samples[0].states[0].nodes)
-                ).find()
+            yield from find_witnesses(own, witnesses, len(self._samples[0].states[0].nodes))
         session.begin("deriving lemmas about pairs")
         for first, second in combinations_with_replacement([*records, *members], 2):
             if first is second or (first.is_packet and second.is_packet):

@@ -17,7 +17,7 @@ from attrs import frozen
 from checker.lang import types as ty
 from checker.lang.plain import is_guessed
 from checker.proofs.derivation.subjects import LENGTH, NODE, Subject, Term, Vocabulary, snake_case
-from checker.proofs.derivation.tables import Atom, Candidates, Guard, Row, Table
+from checker.proofs.derivation.tables import OFFSET, Atom, Candidates, Guard, Row, Table
 
 
 @frozen
@@ -44,8 +44,11 @@ def analyse(vocabulary: Vocabulary, subject: Subject, states: Sequence[Row]) -> 
     cases = [*table.list_modes(terms), *(x for x in relations if x.terms[0].is_node or _is_position_below(x))]
     atoms = [*cases, *relations, *_list_ranges(table, terms)]
     atoms = [x for x in atoms if subject.is_mentioned_in(x.text)]
+    modes = [x for x in cases if x.true & table.real and x.false & table.real and _is_mode(x)]
     modes = [
-        x for x in cases if x.true & table.real and x.false & table.real and not x.terms[0].is_incidental
+        x
+        for x in modes
+        if subject.is_mentioned_in(x.text) or (vocabulary.list_constants(x.terms[0]) and x.terms[0].origin)
     ]
     guards: list[Guard] = [(), *combinations(cases, 1), *combinations(modes, 2)]
     return Analysis(subject, table, terms, modes, table.find_clauses(subject.name, guards, atoms))
@@ -70,29 +73,25 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
     needs = *name.needs, *vocabulary.has_role(node, role)
     fields = vocabulary.list_node_terms(name.text, node, role, f"{name.name}_", *needs)
     keys = [*subject.terms, *(x for x in own.terms if x.text == "n" and subject.owner)]
-    fields += vocabulary.look_up(fields, [x for x in keys if x is not name])
+    fields += vocabulary.look_up(
+        fields, [x for x in keys if x is not name and (is_specific or not x.is_node)]
+    )
     table = table.mix(fields, [[(row[0], row[other], *row[2:]) for row in table.rows] for other in (2, 3)])
-    terms = [
-        *own.terms,
-        *(
-            vocabulary.look_up(own.terms, [name])
-            if name.text == "m" and subject.variables == "n, s" and is_specific
-            else ()
-        ),
-    ]
-    across = _compare(table, product(fields, terms))
+    across = _compare(table, product(fields, own.terms))
     tests = [*table.list_modes(x for x in fields if x.text != f"{name.text} in w.down")]
-    epochs = [x for x in across if x.operator == "==" and vocabulary.is_ordered(x.terms[0])]
-    lookups = [x for x in tests if x.terms[0].is_lookup]
-    links = [*epochs, *lookups, *filter(_is_position_below, across)]
-    guards: list[Guard] = [(), *combinations(links, 1)]
-    if is_specific:
-        modes = [x for x in tests if not x.terms[0].is_incidental]
-        guards += [*combinations(modes, 1), *product(epochs, modes)]
-    elif vocabulary.network == "pending":
-        guards += [(table.compare(name, "!=", x),) for x in subject.terms if x.is_node]
-    cases: list[Guard] = [(), *((table.adopt(x),) for x in own.modes)]
-    guards = [(*case, *guard) for case, guard in product(cases, guards)]
+    modes = [x for x in tests if _is_mode(x) and x.operator != ">" and (is_specific or x.terms[0].is_lookup)]
+    links = [*modes, *filter(_is_position_below, across)]
+    if not is_specific and vocabulary.network == "pending":
+        links += [table.compare(name, "!=", x) for x in subject.terms if x.is_node and x.text != "n"]
+    # An epoch is a number that the node has reached, such as a term. While it stays there, more is known about it.
+    reached = {x.terms: x.false & table.real for x in across if x.operator == ">=" and is_specific}
+    guards: list[Guard] = []
+    for case in [(), *((table.adopt(x),) for x in own.modes)]:
+        rows = case[0].true if case else -1
+        epochs = [x for x in across if x.operator == "==" and not reached.get(x.terms, -1) & rows]
+        guards += [
+            (*case, *guard) for guard in ((), *combinations([*links, *epochs], 1), *product(epochs, modes))
+        ]
     return table.find_clauses(
         subject.name, guards, (x for x in (*across, *tests) if subject.is_mentioned_in(x.text))
     )
@@ -122,12 +121,27 @@ def relate_pair(vocabulary: Vocabulary, first: Subject, second: Subject, states:
     equalities = [x for x in across if x.operator == "=="]
     keys = [key for size in range(4) for key in combinations(equalities, size)]
     tests = [x for x in across if x.operator in ("<", ">")] + [
-        x for x in table.list_modes(first.terms) if x.operator != ">"
+        x for x in table.list_modes(first.terms) if _is_mode(x) and x.operator != ">"
     ]
     guards: list[Guard] = [*keys, *((*key, test) for key in keys if len(key) < 3 for test in tests)]
     unequal = [table.compare(x.terms[0], "!=", x.terms[1]) for x in equalities if not is_same]
     name = f"two_{first.name}" if is_same else f"{first.name}_and_{second.name}"
-    return table.find_clauses(name, guards, [*across, *unequal])
+    return table.find_clauses(name, guards, [*across, *unequal], _fits_pair)
+
+
+def _fits_pair(guard: Guard, conclusion: Atom) -> bool:
+    """An order between two subjects must continue one in the guard, as in "a lower ballot is at most the reported one"."""
+    ordered = {term for atom in guard if atom.operator in ("<", ">") for term in atom.terms}
+    if conclusion.operator in ("==", "!=") or not guard:
+        return not ordered and conclusion.operator != OFFSET
+    return not ordered.isdisjoint(conclusion.terms)
+
+
+def _is_mode(atom: Atom) -> bool:
+    """True for a test under which other facts are worth seeking. Far too much holds while a counter is still 0."""
+    return not atom.terms[0].is_incidental and not (
+        isinstance(atom.terms[0].type, ty.IntType) and atom.operator == "=="
+    )
 
 
 def _list_ranges(table: Table, terms: Sequence[Term]) -> Iterator[Atom]:

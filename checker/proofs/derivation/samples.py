@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from itertools import islice
 from random import Random
 from types import SimpleNamespace
@@ -12,25 +12,24 @@ from typing import Any
 
 from attrs import define, field
 
-from checker.engine.simulation.calm import CalmRun
 from checker.engine.simulation.cluster import DELIVER, ClusterNodes, Flooded, Instance, Taken, list_sends
-from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, STORM, Message, Run
+from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, Message, Run
 from checker.frontend.declared import Declaration
 from checker.lang.node_handlers import parts_of
-from checker.lang.plain import field_names
+from checker.lang.plain import record_fields
 from checker.lang.system_cluster import TICK
-from checker.lang.values import order
+from checker.lang.values import Map, order
 from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import with_each_quorum
 from checker.proofs.session import Session
 
-STEPS = (200, 3000, 5000, 1000, 1000)
+STEPS = (300, 5000, 9000, 2000, 1500)
 """The number of steps at the smallest size, and at each of the next sizes."""
 
-REBOOTS = 0.3
-"""The probability that a step of the system's own choice is a crash and a restart."""
+WEIGHTS = ((8,), (0.3, 2), (0.3, 1, 4), (1, 3), (0, 0.3, 1), (0.3, 1))
+"""A plain run draws its weights from these: for a new packet, an old one, a timer, a request, a crash, and the rest."""
 
-MAX_STEPS = 120
+MAX_STEPS = 140
 """Maximum length of a run. Longer ones mostly repeat themselves with larger numbers."""
 
 MAX_DISTANCE = 12
@@ -97,20 +96,40 @@ class AbstractNodes(ClusterNodes):
     def take_other_step(self, random: Random) -> None:
         """See `Nodes`."""
         self.tick()
-        if random.random() < REBOOTS:
-            self.crash(node := random.randrange(self.size), random)
-            self.restart(node)
         if self.instance.others:
             self.take_any(random.choice(self.instance.others), random)
+
+    def wander(self, random: Random) -> None:
+        """Take independent random steps. They overlap more than a scheduler's, which follow the rounds of a protocol."""
+        weights, due, old = list(map(random.choice, WEIGHTS)), list[Message](), list[Message]()
+        for kind in random.choices(range(len(weights)), weights, k=self._steps):
+            due += self.take_sent()
+            node = random.randrange(self.size)
+            if not self.is_up(node):
+                self.restart(node)
+            elif kind == 0 and due:
+                old.append(due.pop(random.randrange(len(due))))
+                self.deliver(old[-1], keep=True)
+            elif kind == 1 and old:
+                self.deliver(random.choice(old), keep=True)
+            elif kind == 2 and (timers := self.list_timers(node)):
+                self.fire(node, random.choice(timers))
+            elif kind == 3:
+                any(self.request((node + offset) % self.size, random) for offset in range(self.size))
+            elif kind == 4:
+                self.crash(node, random)
+            elif kind == 5:
+                self.take_other_step(random)
 
 
 def play(instance: Instance, world: Any, watch: Watch, random: Random, steps: int = MAX_STEPS) -> None:
     """Take one run from a state."""
-    nodes = AbstractNodes(instance, world, watch, steps)
-    style = random.choice((None, None, RATES, STORM, DUEL, RELAY))
-    run = CalmRun(nodes, random) if style is None else Run(nodes, random, [style])
+    nodes, call = AbstractNodes(instance, world, watch, steps), instance.declaration.guard.call
     with suppress(Flooded):
-        instance.declaration.guard.call(run.play, (8, 16, 30))
+        if random.random() < 0.5:
+            call(nodes.wander, random)
+        else:
+            call(Run(nodes, random, (RATES, DUEL, RELAY)).play, (8, 16, 30))
 
 
 @define
@@ -155,16 +174,24 @@ def take_samples(declaration: Declaration, free: FreeConstants, session: Session
 
 
 def list_rows(samples: Sequence[Sample], random: Random) -> list[tuple[Any, ...]]:
-    """Return the sampled states in random order, as rows without variables. They have dicts, which are faster to read."""
-    rows = []
-    for sample in samples:
-        fields = (
-            {name: getattr(state, name) for name in field_names(type(state))} for state in sample.states
+    """Return the sampled states in random order, as rows without variables. Their maps are dicts, and their sets are sorted."""
+    rows, key = [], cache(order)
+    in_order = cache(lambda members: tuple(sorted(members, key=key)))
+
+    def simplify(value: Any, *, is_opened: bool = True) -> Any:
+        if isinstance(value, Map):
+            return dict(value.pairs())
+        if isinstance(value, frozenset | set):
+            return in_order(frozenset(value))
+        names = record_fields(type(value)) if is_opened else None
+        return (
+            SimpleNamespace(**{x: simplify(getattr(value, x), is_opened=x == "history") for x in names})
+            if names
+            else value
         )
-        states = [
-            SimpleNamespace(**x | {name: dict(x[name].pairs()) for name in ("nodes", "timers")})
-            for x in fields
-        ]
+
+    for sample in samples:
+        states = [simplify(state) for state in sample.states]
         for index, state in enumerate(states):
             earlier = states[max(0, index - random.randint(1, MAX_DISTANCE))]
             rows.append((sample.instance.model, state, earlier, random.choice(states)))

@@ -118,6 +118,8 @@ class Vocabulary:
             free,
         )
         self.quantities.relate_keys()
+        self.has_positions = False
+        """True once the items of lists are examined, and not only their lengths."""
         self.classes: dict[str, Any] = {}
         self.imports: dict[str, tuple[str, str]] = {}
         self._state: dict[str, Any] = dict(declaration.state.fields)
@@ -145,7 +147,21 @@ class Vocabulary:
 
     def is_ordered(self, term: Term) -> bool:
         """True for an integer that the program counts or compares, unlike one that it only passes on."""
-        return isinstance(term.type, ty.IntType) and self.quantities.is_ordered(term.origin)
+        return isinstance(term.type, ty.IntType) and self.quantities.is_examined(term.origin)
+
+    def list_constants(self, term: Term) -> Sequence[Any]:
+        """Return the values of a flag or an enumeration. A string that the program only passes on has none."""
+        if isinstance(term.type, ty.EnumType) and (
+            not is_guessed(term.type) or self.quantities.is_examined(term.origin)
+        ):
+            return [member.value if is_text(term.type) else member for member in term.type.cls]
+        return (True, False) if isinstance(term.type, ty.BoolType) else ()
+
+    def is_index(self, term: Term) -> bool:
+        """True for an integer that may be an index from 1 into a list."""
+        return (
+            self.has_positions and isinstance(term.type, ty.IntType) and self.quantities.is_index(term.origin)
+        )
 
     def is_single(self, role: Any) -> bool:
         """True for a role that exactly one node has."""
@@ -192,7 +208,9 @@ class Vocabulary:
                     f"len({text}) {{}} 0", f"{name}_{{}}", ("==", ">"), ("empty", "nonempty"), *needs
                 )
                 for quorum in (
-                    self.format_quorums(text) if getattr(key_type(term), "cls", None) is NodeId else ()
+                    self.format_quorums(text)
+                    if getattr(getattr(term.type, "item", None), "cls", None) is NodeId
+                    else ()
                 ):
                     yield Term(
                         quorum,
@@ -256,9 +274,13 @@ class Vocabulary:
         roles = self.roles[:1] if len(self.roles) == 2 else self.roles if self.roles[1:] else ()
         return [self._test_class(term, f"w.nodes[{term.text}]", role.cls) for term in nodes for role in roles]
 
+    def has_members(self, term: Term) -> bool:
+        """True for a collection whose members are terms."""
+        return key_type(term) is not None and (self.has_positions or not isinstance(term.type, ty.SeqType))
+
     def look_up(self, collections: Iterable[Term], keys: Sequence[Term]) -> Iterator[Term]:
         """Yield whether each collection has each key that fits it, and the terms of the value there."""
-        for whole in (each for each in collections if key_type(each) is not None):
+        for whole in filter(self.has_members, collections):
             is_list, is_set = isinstance(whole.type, ty.SeqType), isinstance(whole.type, ty.SetType)
             origin = f"len {whole.origin}" if is_list else whole.origin if is_set else f"key {whole.origin}"
             wanted = Term("", "", key_type(whole), origin)
@@ -314,7 +336,7 @@ class Vocabulary:
 
     def list_members(self, owner: Subject) -> Iterator[Subject]:
         """Yield a subject for the members, items or positions of each collection that a subject has."""
-        for whole in (each for each in owner.terms if key_type(each) is not None):
+        for whole in filter(self.has_members, owner.terms):
             match whole.type:
                 case ty.SetType(item=ty.RecordType() as record):
                     loop, terms = f"k in {whole.text}", self.list_fields("k", record)
@@ -343,5 +365,5 @@ def key_type(term: Term) -> ty.FiniteType | None:
         case ty.SetType(item=key) | ty.MapType(key=key):
             return key
         case ty.SeqType(text=limit):
-            return LENGTH if is_guessed(term.type) else ty.IntType(0, None, f"0 .. {limit}")
+            return LENGTH if term.type.guess is not ty.Guess.NONE else ty.IntType(0, None, f"0 .. {limit}")
     return None

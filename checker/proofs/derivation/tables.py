@@ -9,22 +9,24 @@ from __future__ import annotations
 
 import json
 import operator
+import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from enum import Enum
 from functools import cache, reduce
 from itertools import chain, starmap
+from math import inf
 from random import Random
 from typing import Any
 
 from attrs import frozen
 
 from checker.lang import types as ty
-from checker.lang.plain import is_guessed, is_text
+from checker.lang.plain import is_guessed
 from checker.proofs.derivation.subjects import Term, Vocabulary, snake_case
 
-MAX_ROWS, VARIANTS = 3000, 12
+MAX_ROWS, ROWS_PER_STATE, VARIANTS = 4000, 2, 12
 
 MIN_SUPPORT = 8
 """A clause must apply to this many rows."""
@@ -34,6 +36,9 @@ MIN_EXCLUDED = (1, 3, 15, 40, 40)
 
 Row = tuple[Any, ...]
 """A model, its state, an earlier state of the same run, a state of any run, and then the values of the variables."""
+
+OFFSET = "<= +"
+"""The operator of an atom such as `a <= b + 1`. Small samples suggest it too readily to allow it a guard."""
 
 _WORDS = {"==": "is", "!=": "is_not", "<": "below", "<=": "at_most", ">": "above", ">=": "at_least"}
 _TESTS = dict(
@@ -104,12 +109,17 @@ class Table:
         bind = self.compile(f"[({self._variables}, {variables}) {loop}]")
         self._variables += f", {variables}"
         self.rows: list[Row] = []
+        # Rows from many states show more. But the order of a node's own sets differs between processes.
+        self._random, per_state = (
+            Random(0),
+            inf if re.search(r"for \w+ in [stpr]\.", loop) else ROWS_PER_STATE,
+        )
         for state in states:
-            self.rows += bind(*state)
+            rows = bind(*state)
+            self.rows += rows if len(rows) <= per_state else self._random.sample(rows, int(per_state))
             if len(self.rows) >= MAX_ROWS:
                 break
         self.real = (1 << len(self.rows)) - 1
-        self._random = Random(0)
         self._mixed: Collection[Term] = ()
         self._variants: Sequence[Sequence[Row]] = ()
         self.list_values, self._split = cache(self._list_values), cache(self._split_rows)
@@ -147,7 +157,7 @@ class Table:
 
     def _vary(self, term: Term, real: Mapping[Any, int]) -> Mapping[Any, int]:
         size, random, rows = len(self.rows), self._random, defaultdict(int, real)
-        domain = sorted({*real, *list_constants(term)}, key=str)
+        domain = sorted({*real, *self.vocabulary.list_constants(term)}, key=str)
         for number in range(1, VARIANTS + 1):
             varied = reduce(operator.and_, (random.getrandbits(size) for _ in range(2 + number % 3)))
             shift = random.choice((-1, 1, -1, 1, -2, 2))
@@ -177,7 +187,7 @@ class Table:
         if offset:
             text += f" + {getattr(offset, 'text', offset)}"
             name += f"_plus_{getattr(offset, 'name', offset)}"
-        return Atom(text, name, (a, b), relation, true, defined ^ true)
+        return Atom(text, name, (a, b), OFFSET if offset else relation, true, defined ^ true)
 
     def test(self, term: Term, relation: str, value: Any) -> Atom:
         """Return the atom that compares a term with a constant."""
@@ -194,7 +204,7 @@ class Table:
     def list_modes(self, terms: Iterable[Term]) -> Iterator[Atom]:
         """Yield the tests of each flag and enumeration, and whether each counter is 0, which often stands for none."""
         for term in terms:
-            constants = list_constants(term)
+            constants = self.vocabulary.list_constants(term)
             yield from (self.test(term, "==", value) for value in constants)
             yield from (self.test(term, "!=", value) for value in constants if len(constants) > 2)
             if (
@@ -215,15 +225,22 @@ class Table:
                 distinct.setdefault(rows & self.real, (guard, rows))
         return list(distinct.values())
 
-    def find_clauses(self, subject: str, guards: Iterable[Guard], conclusions: Iterable[Atom]) -> Candidates:
+    def find_clauses(
+        self,
+        subject: str,
+        guards: Iterable[Guard],
+        conclusions: Iterable[Atom],
+        fits: Callable[[Guard, Atom], bool] | None = None,
+    ) -> Candidates:
         """Return the implications that hold in every row. A loop without any row may be impossible."""
         if not self.rows:
             return Candidates(subject, self._loop, [((), Atom("False", "never", (), "", 0, 1), 1)])
         found = []
         goals = [(x, x.true & self.real, x.false & self.real) for x in dict.fromkeys(conclusions)]
+        exact = [goal for goal in goals if goal[0].operator != OFFSET]
         for guard, rows in self.list_guards(guards):
             real = rows & self.real
-            for atom, true, false in goals:
+            for atom, true, false in exact if guard else goals:
                 is_implied = not real & false and (excluded := rows & atom.false)
                 if (
                     is_implied
@@ -231,6 +248,7 @@ class Table:
                     and (real & true).bit_count() >= MIN_SUPPORT
                 ):
                     found.append((guard, atom, excluded))
+        found = [each for each in found if fits is None or fits(*each[:2])]
         found.sort(key=lambda each: (len(each[0]), -each[2].bit_count()))
         return Candidates(subject, self._loop, found)
 
@@ -242,13 +260,6 @@ def _union(masks: Iterable[int]) -> int:
 def format_guarded(text: str, needs: Sequence[str]) -> str:
     """Return an expression that is `...` where the needs of another fail."""
     return f"(({text}) if {' and '.join(needs)} else ...)" if needs else f"({text})"
-
-
-def list_constants(term: Term) -> Sequence[Any]:
-    """Return the values of a flag or an enumeration."""
-    if isinstance(term.type, ty.EnumType):
-        return [member.value if is_text(term.type) else member for member in term.type.cls]
-    return (True, False) if isinstance(term.type, ty.BoolType) else ()
 
 
 def format_test(vocabulary: Vocabulary, term: Term, relation: str, value: Any) -> tuple[str, str]:

@@ -3,9 +3,10 @@
     a member of `votes`       some `Vote` from it, to this node, in this term
     a leader                  such a `Vote` from each node of a majority, apart from itself
     a decision to commit      a yes from every participant
+    a participant's decision  some `Decision` that says so, or else its own no
 
-A *pattern* is a set of equations between the fields of such a witness and the terms of a subject. Intersecting the
-patterns that each row has gives the largest that all rows have.
+A *pattern* is a set of equations between the fields of such a witness and the terms of a subject, with a bit for each.
+Intersecting the patterns that each row has gives the largest that all rows have.
 """
 
 from __future__ import annotations
@@ -13,21 +14,18 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from functools import cache, partial
-from itertools import combinations, islice, starmap
+from itertools import combinations, islice, permutations, repeat, starmap
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
-from checker.lang import types as ty
 from checker.proofs.derivation.facts import Analysis
-from checker.proofs.derivation.subjects import Subject, Term, Vocabulary, rename
+from checker.proofs.derivation.subjects import Subject, Term, rename
 from checker.proofs.derivation.tables import (
     Clause,
     Guard,
-    Table,
     format_guarded,
     format_test,
-    list_constants,
     state_clause,
 )
 
@@ -61,122 +59,142 @@ class Alternatives:
         return islice((clause for clause, holds in self.clauses if clause not in rejected and holds()), 1)
 
 
-class WitnessFinder:
-    """Finds the witnesses of one class for one subject. Instances with `smallest` nodes may lack them."""
+class _Matcher:
+    """Finds the patterns of one class of witness for one subject."""
 
-    def __init__(self, vocabulary: Vocabulary, own: Analysis, witness: Subject, smallest: int) -> None:
-        self._vocabulary, self._own, self._witness, self._smallest = vocabulary, own, witness, smallest
-        self._slots = [term for term in witness.terms if term.is_scalar]
+    def __init__(self, own: Analysis, witness: Subject) -> None:
+        self._own, self.witness, vocabulary = own, witness, own.table.vocabulary
+        self.slots = [term for term in witness.terms if term.is_scalar]
         terms = [term for term in own.terms if term.is_scalar]
-        terms += [
-            Term(f"{x.text} - 1", x.name, x.type, x.origin, x.needs)
-            for x in terms
-            if isinstance(x.type, ty.IntType) and vocabulary.quantities.is_index(x.origin)
-        ]
+        terms += [evolve(x, text=f"{x.text} - 1") for x in terms if vocabulary.is_index(x)]
         self._equations: list[Equation] = []
-        for slot in self._slots:
-            text = rename(slot.text, NAMES)
+        for slot in self.slots:
             related = (term for term in terms if vocabulary.are_comparable(slot, term))
-            self._equations += [Equation(slot, f"{text} == {term.text}", term) for term in related]
-            for value in list_constants(slot):
+            self._equations += [Equation(slot, f"{rename(slot.text, NAMES)} == {x.text}", x) for x in related]
+            for value in vocabulary.list_constants(slot):
                 test = rename(format_test(vocabulary, slot, "==", value)[0], NAMES)
                 self._equations.append(Equation(slot, test, constant=value))
-        values = ", ".join(format_guarded(x.text, x.needs) for x in self._slots)
+        values = ", ".join(format_guarded(x.text, x.needs) for x in self.slots)
         self._list_items = own.table.compile(f"{{({values or None},) {witness.loop}}}")
         self._match = cache(self._list_patterns)
+        self._found: list[tuple[set[int], int]] = []
 
     def _list_patterns(self, row: int) -> list[int]:
-        """Return the largest patterns that a witness has in a row, with a bit for each equation."""
-        table, bits = self._own.table, {slot: defaultdict[Any, int](int) for slot in self._slots}
+        table, bits = self._own.table, {slot: defaultdict[Any, int](int) for slot in self.slots}
         for index, equation in enumerate(self._equations):
             value = equation.constant if equation.term is None else table.list_values(equation.term)[row]
             if value is not ...:
                 bits[equation.slot][value] |= 1 << index
-        columns = list(bits.values())
-        return _keep_largest(
-            sum(map(dict.get, columns, item, [0] * len(item))) for item in self._list_items(*table.rows[row])
-        )
+        items = self._list_items(*table.rows[row])
+        return _keep_largest(sum(map(dict.get, bits.values(), item, repeat(0))) for item in items)
 
-    def find(self) -> Iterator[Alternatives]:
-        """Yield the claims for each guard, unless a wider guard has the same."""
-        table, found = self._own.table, list[tuple[int, int]]()
-        guards = [
-            (guard, rows & table.real)
-            for guard, rows in table.list_guards([(), *combinations(self._own.modes, 1)])
-        ]
-        for guard, mask in sorted(guards, key=lambda each: -each[1].bit_count()):
-            if guard and mask.bit_count() < MIN_ROWS:
-                continue
-            patterns = [-1]
-            for row in islice(
-                (x for x in _list_bits(mask) if len(table.rows[x][1].nodes) > self._smallest), MAX_ROWS
+    def has(self, row: int, pattern: int) -> bool:
+        """True if a row has a witness with a pattern."""
+        return any(not pattern & ~each for each in self._match(row))
+
+    def find(self, rows: Sequence[int]) -> Iterator[tuple[int, list[Equation]]]:
+        """Yield the largest patterns that some rows share, with their equations, unless more rows are known to have them."""
+        patterns, subject = [-1], self._own.subject
+        for row in rows[:MAX_ROWS]:
+            if not any(patterns := _keep_largest(a & b for a in patterns for b in self._match(row))):
+                return
+        for pattern in patterns:
+            chosen = [self._equations[index] for index in _list_bits(pattern)]
+            equations = list({x.slot: x for x in reversed(chosen)}.values())
+            is_new = not any(not pattern & ~other and wider.issuperset(rows) for wider, other in self._found)
+            if is_new and (
+                subject.owner is None
+                or any(x.term and subject.is_mentioned_in(x.term.text) for x in equations)
             ):
-                patterns = _keep_largest(a & b for a in patterns for b in self._match(row))
-                if not any(patterns):
-                    break
-            for pattern in (each for each in patterns if each > 0):
-                if not any(not mask & ~rows and not pattern & ~wider for rows, wider in found):
-                    found.append((mask, pattern))
-                    yield from self._state(table, guard, mask, pattern)
+                self._found.append((set(rows), pattern))
+                yield sum(1 << self._equations.index(x) for x in equations), equations
 
-    def _state(self, table: Table, guard: Guard, mask: int, pattern: int) -> Iterator[Alternatives]:
-        equations = {x.slot: x for x in reversed([self._equations[index] for index in _list_bits(pattern)])}
-        rows = [table.rows[row] for row in _list_bits(mask)]
-        rows = [*(row for row in rows if len(row[1].nodes) == self._smallest), *rows[:MAX_ROWS]][
-            : 2 * MAX_ROWS
-        ]
-        if (
-            not any(self._own.subject.is_mentioned_in(x.term.text) for x in equations.values() if x.term)
-            and self._own.subject.owner
-        ):
-            return
-        needs = [text for x in equations.values() if x.term for text in x.term.needs]
-
-        def holds(text: str) -> bool:
-            return all(starmap(table.compile(text, needs), rows))
-
-        def state(forms: Iterable[tuple[str, str]]) -> Alternatives:
-            subject, witness = self._own.subject, self._witness.name
-            return Alternatives(
-                [
-                    (
-                        state_clause(f"{subject.name}_has_{word}{witness}", subject.loop, guard, text, needs),
-                        partial(holds, text),
-                    )
-                    for word, text in forms
-                ]
-            )
-
-        some = [("", self._format_some(equations.values()))]
-        for voter in (slot for slot in self._slots if slot.is_node and slot not in equations):
-            forms = self._list_quorums(voter, list(equations.values()))
-            if voter.text == "p.to":  # a broadcast of a single node sends nothing
-                some += forms if self._own.subject.variables[0] == "n" else ()
-            else:
-                yield state(forms)
-        if any(x.term for x in equations.values()) or not guard:
-            yield state(some)
-
-    def _format_some(self, equations: Iterable[Equation]) -> str:
+    def format_some(self, equations: Iterable[Equation]) -> str:
+        """Return the claim that a witness satisfies some equations."""
         tests = (
             text for x in equations for text in (*(rename(need, NAMES) for need in x.slot.needs), x.text)
         )
-        return f"any({' and '.join(dict.fromkeys(tests))} {rename(self._witness.loop, NAMES)})"
+        return f"any({' and '.join(dict.fromkeys(tests))} {rename(self.witness.loop, NAMES)})"
 
-    def _list_quorums(self, voter: Term, equations: Sequence[Equation]) -> Iterator[tuple[str, str]]:
+    def list_quorums(self, voter: Term, equations: Sequence[Equation]) -> Iterator[tuple[str, str]]:
         """Yield that all nodes of a role have a witness, or that a quorum has. A node may count itself without one."""
-        vocabulary = self._vocabulary
-        some = self._format_some([Equation(voter, f"{rename(voter.text, NAMES)} == u"), *equations])
-        selves = [x.term.text for x in equations if x.term and x.term.is_node]
-        for body in (some, *(f"u == {name} or {some}" for name in selves)):
-            for role in (each for each in vocabulary.roles if not vocabulary.is_single(each)):
-                loop = " if ".join(["for u in w.nodes", *vocabulary.has_role("w.nodes[u]", role)])
-                yield "every_", f"all({body} {loop})"
-        for body in (some, *(f"u == {name} or {some}" for name in selves)):
+        vocabulary, name = self._own.table.vocabulary, self.witness.name
+        some = self.format_some([Equation(voter, f"{rename(voter.text, NAMES)} == u"), *equations])
+        bodies = [some, *(f"u == {x.term.text} or {some}" for x in equations if x.term and x.term.is_node)]
+        for role in (each for each in vocabulary.roles if not vocabulary.is_single(each)):
+            loop = " if ".join(["for u in w.nodes", *vocabulary.has_role("w.nodes[u]", role)])
+            yield from ((f"every_{name}", f"all({body} {loop})") for body in bodies)
+        for body in bodies:
             yield from (
-                ("quorum_of_", text)
-                for text in vocabulary.format_quorums(f"{{u for u in w.nodes if {body}}}")
+                (f"quorum_of_{name}", x)
+                for x in vocabulary.format_quorums(f"{{u for u in w.nodes if {body}}}")
             )
+
+
+def find_witnesses(own: Analysis, witnesses: Sequence[Subject], smallest: int) -> Iterator[Alternatives]:
+    """Yield the claims about one subject. Patterns come from instances with more than the `smallest` number of nodes."""
+    table, subject = own.table, own.subject
+    matchers = [_Matcher(own, witness) for witness in witnesses if witness is not subject]
+    degenerate = {index for index, row in enumerate(table.rows) if len(row[1].nodes) == smallest}
+
+    def state(
+        guard: Guard, rows: Sequence[int], equations: Sequence[Equation], forms: Iterable[tuple[str, str]]
+    ) -> Alternatives:
+        needs = [text for x in equations if x.term for text in x.term.needs]
+        tested = [
+            table.rows[row] for row in sorted(rows, key=degenerate.__contains__, reverse=True)[: 2 * MAX_ROWS]
+        ]
+
+        def holds(text: str) -> bool:
+            return all(starmap(table.compile(text, needs), tested))
+
+        return Alternatives(
+            [
+                (state_clause(f"{subject.name}_has_{name}", subject.loop, guard, x, needs), partial(holds, x))
+                for name, x in forms
+            ]
+        )
+
+    guards = [
+        (guard, _list_bits(rows & table.real))
+        for guard, rows in table.list_guards([(), *combinations(own.modes, 1)])
+    ]
+    partial_patterns = defaultdict[_Matcher, dict[int, list[Equation]]](dict)
+    for guard, rows in sorted(guards, key=lambda each: -len(each[1])):
+        usable = [row for row in rows if row not in degenerate]
+        for matcher in matchers if len(usable) >= MIN_ROWS else ():
+            for pattern, equations in matcher.find(usable):
+                some = [(matcher.witness.name, matcher.format_some(equations))]
+                for voter in (
+                    x for x in matcher.slots if x.is_node and all(x is not each.slot for each in equations)
+                ):
+                    if voter.text != "p.to":
+                        yield state(guard, rows, equations, matcher.list_quorums(voter, equations))
+                    elif subject.variables[0] == "n":  # the broadcast of a single node sends nothing
+                        some += matcher.list_quorums(voter, equations)
+                if any(x.term for x in equations) or not guard:
+                    yield state(guard, rows, equations, some)
+                if guard and _is_own(equations):
+                    partial_patterns[matcher][pattern] = equations
+    everything = range(len(table.rows))
+    for first, second in permutations(matchers, 2):
+        for pattern, equations in partial_patterns[first].items():
+            rest = [
+                row
+                for row in everything[: 4 * MAX_ROWS]
+                if row not in degenerate and not first.has(row, pattern)
+            ]
+            for _, others in second.find(rest) if len(rest) >= MIN_ROWS else ():
+                name = f"{first.witness.name}_or_{second.witness.name}"
+                text = f"{first.format_some(equations)} or {second.format_some(others)}"
+                if _is_own(others):
+                    yield state((), everything, [*equations, *others], [(name, text)])
+
+
+def _is_own(equations: Sequence[Equation]) -> bool:
+    """True if a witness involves the subject's node, and has some of its data."""
+    terms = [x.term for x in equations if x.term]
+    return any(term.text == "n" for term in terms) and not all(term.is_node for term in terms)
 
 
 def _keep_largest(patterns: Iterable[int]) -> list[int]:
@@ -187,5 +205,5 @@ def _keep_largest(patterns: Iterable[int]) -> list[int]:
     return largest
 
 
-def _list_bits(mask: int) -> Iterator[int]:
-    return (index for index, digit in enumerate(reversed(f"{mask:b}")) if digit == "1")
+def _list_bits(mask: int) -> list[int]:
+    return [index for index, digit in enumerate(reversed(f"{mask:b}")) if digit == "1"]

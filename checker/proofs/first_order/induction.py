@@ -85,7 +85,7 @@ class Adviser(Protocol):
         """The conjuncts that it has refuted."""
 
     def derive(self) -> Sequence[str]:
-        """Return its conjuncts, the first time that it is called."""
+        """Return its next group of conjuncts, or none if it has no more."""
 
     def replace(self, name: str) -> Sequence[str]:
         """Return further conjuncts, in place of one that was dropped."""
@@ -213,14 +213,11 @@ class InductionProver:
             if name in self._optional:
                 result.invariant += adviser.replace(name)
                 return
-            with session.detour():
-                lemmas = adviser.derive()
-            if lemmas:
+            while lemmas := session.call_aside(adviser.derive):
                 result.invariant += lemmas
                 result.tried.clear()
                 yield QUICK
-            with session.detour():
-                is_refuted = adviser.refute(name, result.invariant)
+            is_refuted = session.call_aside(partial(adviser.refute, name, result.invariant))
             if not is_refuted:
                 yield self._current_efforts
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from functools import reduce
+from itertools import starmap
 
 from networkx.utils import UnionFind
 
@@ -41,7 +42,7 @@ class Quantities:
         self._calls: dict[tuple[str, tuple[Value, ...]], Value] = {}
         self._signs: set[tuple[str, str]] = set()
         self._tallies: set[str] = set()
-        self._ordered: set[Origin] = set()
+        self._examined: set[Origin] = set()
         self._keys: list[tuple[Value, Value]] = []
         self.indexed: set[str] = set()
         for action in (*program.initial, *program.actions):
@@ -72,9 +73,9 @@ class Quantities:
         for table, key in self._keys:
             self._relate(frozenset(f"key {each}" for each in _flatten([table]) if isinstance(each, str)), key)
 
-    def is_ordered(self, origin: str) -> bool:
-        """True for a length, and for an integer related to one that is added, ordered or compared with a number."""
-        names = (name for name in self._ordered if isinstance(name, str))
+    def is_examined(self, origin: str) -> bool:
+        """True for a length, and for what is related to a value that is added, ordered or compared with a literal."""
+        names = (name for name in self._examined if isinstance(name, str))
         return origin.startswith("len ") or any(self.share_class(origin, name) for name in names)
 
     def is_index(self, origin: str) -> bool:
@@ -136,7 +137,9 @@ class Quantities:
                 start = tuple(self._visit(each, names) for each in node.initial)
                 inner = {**names, **dict(zip(node.accumulators, start, strict=True))}
                 result = self._visit(node.body, inner | {node.name: self._visit(node.domain, names)})
-                return _join(result, start if len(start) > 1 else start[0])
+                return _join(
+                    result, start if isinstance(result, tuple) and len(result) == len(start) else start[0]
+                )
             case ir.Quantifier() | ir.Comprehension() | ir.MapComprehension() | ir.Aggregate():
                 names = dict(names)
                 for clause in node.qualifiers:
@@ -151,12 +154,11 @@ class Quantities:
         return self._combine(node, [self._visit(operand, names) for operand in operands(node)])
 
     def _combine(self, node: ir.Expr, values: list[Value]) -> Value:
+        has_literal = any(isinstance(each, ir.Literal | ir.MakeTuple | ir.MakeSet) for each in operands(node))
         if isinstance(node, ir.Less | ir.Extreme | ir.Arithmetic) or (
-            isinstance(node, ir.Equal)
-            and any(isinstance(each, ir.Literal) for each in operands(node))
-            and any(isinstance(x, Term) for x in _flatten(values))
+            isinstance(node, ir.Equal | ir.Member) and has_literal
         ):
-            self._ordered |= _flatten(values)
+            self._examined |= _flatten(values)
         match node:
             case ir.Field():
                 return frozenset([node.name])
@@ -173,12 +175,14 @@ class Quantities:
                     names = dict(zip((each.name for each in function.parameters), values, strict=True))
                     self._calls[key] = self._visit(function.body, names)
                 return self._calls[key]
+            case ir.Enumerate():
+                return _lengths(values[0]), values[0]
             case ir.MakeTuple():
                 return tuple(values)
             case ir.Item() if isinstance(values[0], tuple) and node.position < len(values[0]):
                 return values[0][node.position]
             case ir.Length():
-                self._ordered |= _lengths(values[0])
+                self._examined |= _lengths(values[0])
                 if not isinstance(node.collection.type, ty.SeqType):
                     self._tallies.update(map(str, _lengths(values[0])))
                 return _lengths(values[0])
@@ -193,6 +197,8 @@ class Quantities:
             case ir.Arithmetic(operator="+" | "-" as sign):
                 self._signs.update((each, sign) for each in _flatten(values[:1]) if isinstance(each, str))
                 return self._relate(*values, is_sum=True)
+            case ir.Equal() | ir.Less() | ir.Extreme() if all(isinstance(each, tuple) for each in values):
+                return tuple(starmap(self._relate, zip(*values, strict=False)))
             case ir.Equal() | ir.Less() | ir.Extreme() | ir.Arithmetic() | ir.Member():
                 return self._relate(*values)
         return reduce(_join, values, NOTHING)
