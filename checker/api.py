@@ -230,7 +230,8 @@ def prove(
     default for the method "auto"), and finally tries k-induction and bounded model checking up to `depth`.
     For a refinement "as_x" whose abstract model has fairness, "as_x.steps" is proved and "as_x.fairness"
     stays unknown. `emit` is a folder to which the verification conditions are written in SMT-LIB 2. `recheck`
-    also checks each condition with cvc5.
+    also checks each condition with cvc5. For node classes, lemmas are derived from simulated runs, and the proof
+    for any size comes first; `find_lemmas=True` then adds the slower search.
 
     With `any_size`, the proof covers every size of each sort and every upper bound of a type such as
     `Between(0, "max_ballot")`. All other constants keep their values. For a `Cluster`, it also covers any
@@ -268,8 +269,10 @@ def prove(
                 stopped,
                 any_size=any_size,
             )
+        network_lemmas = tuple(name for name in declaration.network_lemmas if name in (properties or ()))
+        others = None if properties is None else [name for name in properties if name not in network_lemmas]
         selection = only_safety(
-            select(declaration, properties, deadlock),
+            select(declaration, others, deadlock),
             properties,
             "a proof covers only safety; use `quorate check`",
         )
@@ -288,6 +291,7 @@ def prove(
             emit=emit,
             recheck=recheck,
             refined=refined,
+            network_lemmas=network_lemmas,
         )
         if isinstance(model, Cluster):
             result = prove_cluster(request, session, any_size=any_size)

@@ -8,10 +8,12 @@ process.
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import sys
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
@@ -26,7 +28,7 @@ from checker.engine.search.budget import GIB, Progress
 if TYPE_CHECKING:
     from rich.live import Live
 
-    from checker.result.proof import ProofProgress, ProofSink
+    from checker.result.proof import InductionFailure, ProofProgress, ProofSink
 
 P = TypeVar("P")
 R = TypeVar("R")
@@ -58,9 +60,39 @@ def watching() -> AbstractContextManager[Watch[Progress]]:
     return _watching(partial(_live_line, describe), partial(_make_progress_logger, describe))
 
 
-def watching_proof() -> AbstractContextManager[Watch[ProofProgress]]:
-    """Show the table of obligations and listen for Ctrl-C while a proof runs."""
-    return _watching(_live_table)
+@contextmanager
+def watching_proof() -> Iterator[Watch[ProofProgress]]:
+    """Show the obligations and listen for Ctrl-C while a proof runs. Its first failure is printed at once."""
+    with _watching(_live_table, partial(_make_progress_logger, describe_proof)) as watch:
+        show, has_failed = watch.sink or (lambda _: None), False
+
+        def show_with_failure(progress: ProofProgress) -> None:
+            nonlocal has_failed
+            if progress.failure is not None and not has_failed:
+                has_failed = True
+                watch.pin(_format_early_failure(progress.failure))
+            show(progress)
+
+        watch.sink = show_with_failure
+        yield watch
+
+
+def _format_early_failure(failure: InductionFailure) -> str:
+    from checker.report.layout import lines_of, to_text
+    from checker.report.proof import brief_failure_lines
+
+    width = shutil.get_terminal_size((100, 24)).columns
+    return to_text(
+        [lines_of(brief_failure_lines(failure, width, " (the proof goes on)"))], width, colour=False
+    )
+
+
+def describe_proof(progress: ProofProgress) -> str:
+    """Format the progress of a proof as one line."""
+    proved = Counter(each.conjunct for each in progress.obligations if each.outcome == "proved")
+    done = [name for name in progress.conjuncts if proved[name] == len(progress.actions)]
+    preserved = f"   preserved so far: {', '.join(done)}" if done else ""
+    return f"{progress.phase}   {proved.total()} obligations proved   {progress.seconds:.0f} s{preserved}"
 
 
 @contextmanager
@@ -127,6 +159,8 @@ def _watching(
             watch.sink, watch.is_terminal = sink, True
             if isinstance(sink, _LiveLine):
                 watch.pin = sink.pin
+            else:  # a live display moves below what is written to standard error
+                watch.pin = lambda text: print(text, file=sys.stderr)
             yield watch
 
 

@@ -114,8 +114,9 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         result, is_settled = _prove_node_classes(request, session, claims, free)
         if is_settled or not request.plan.find_lemmas:
             return result
-    if has_own_lemmas(request.declaration) and is_capped(request.declaration.state):
-        # Wide integers make one instance harder than all of them, so it only serves to explain a failure.
+    is_hard = is_capped(request.declaration.state) or bool(parts_of(type(request.declaration.model)))
+    if has_own_lemmas(request.declaration) and is_hard:
+        # Wide integers and networks make one instance harder than all of them, so it only serves to explain a failure.
         direct = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
         if direct.is_settled:
             return direct.result()
@@ -465,7 +466,8 @@ class _AnySize:
         return {prop.name, WELL_DEFINED} <= set(induction.invariant)
 
     def _is_open(self, prop: PropertyResult, induction: InductionResult) -> bool:
-        return prop.kind != "lemma" and not self._is_final(prop) and not self._is_proved(prop, induction)
+        is_goal = prop.kind != "lemma" or (self.adviser is not None and prop.name in _goals(self.request))
+        return is_goal and not self._is_final(prop) and not self._is_proved(prop, induction)
 
     @staticmethod
     def _is_final(prop: PropertyResult) -> bool:

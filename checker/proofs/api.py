@@ -61,6 +61,8 @@ class ProofRequest:
     emit: str | None = None
     recheck: bool = False
     refined: RefinementProof | None = None
+    network_lemmas: tuple[str, ...] = ()
+    """The selected lemmas that read the network of a proof. The declaration of a real cluster lacks them."""
 
 
 @contextmanager

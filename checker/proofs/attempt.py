@@ -37,8 +37,8 @@ K_S = 30.0
 BOUNDED_S = 60.0
 """Time limit for bounded model checking in `auto`."""
 
-ADVICE_SHARE = 0.5
-"""The part of the remaining time that induction may use if it only advises a proof for any size."""
+ADVICE_S, ADVICE_SHARE = 60.0, 0.5
+"""The seconds, and the part of the remaining time, that induction may use if it only advises a proof for any size."""
 
 AUTO_K = 3
 """The largest k that `auto` tries."""

@@ -16,7 +16,7 @@ attempted again. If time runs out, the attempt keeps everything proved so far.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import nullcontext
+from contextlib import ExitStack
 from functools import partial
 
 from attrs import evolve
@@ -27,6 +27,7 @@ from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import Declaration, Property
 from checker.proofs.attempt import (
+    ADVICE_S,
     ADVICE_SHARE,
     AUTO_K,
     BOUNDED_S,
@@ -136,6 +137,10 @@ class Prover:
         if plan.infers_lemmas and self._undecided_goals() and not self._ends_at_violation():
             self._infer_lemmas()
         self._prefer_failures(self.attempt.lemmas.failures)
+        for failure in (
+            each for each in self.attempt.failures if each.conjunct in self.missing and not each.reachable
+        ):
+            self.session.announce(failure)
         if self.missing or self.reachable or (needs_lemmas and self.attempt.failures):
             self._search_reachable()
         if self._ends_at_violation():
@@ -189,10 +194,19 @@ class Prover:
 
     def _first_induction(self) -> None:
         try:
-            with self.session.time_share(ADVICE_SHARE) if self.plan.is_advisory else nullcontext():
+            with ExitStack() as limits:
+                if self.plan.is_advisory:
+                    limits.enter_context(self.session.time_share(ADVICE_SHARE))
+                    limits.enter_context(self.session.time_limit(ADVICE_S, "induction for one size"))
                 self._induction(1, self.attempt.lemmas.found, explains=True)
-                if self.plan.is_advisory and self.missing and (reason := self.session.out_of_budget()):
-                    raise TooLarge(reason)  # what is undecided here is still worth trying for any size
+                # What is undecided here is still worth trying for any size.
+                undecided = () if self.attempt.failures else self.attempt.why_not.values()
+                if (
+                    self.plan.is_advisory
+                    and self.missing
+                    and (reason := self.session.out_of_budget() or next(iter(undecided), ""))
+                ):
+                    raise TooLarge(reason)
         except TooLarge:
             self.attempt.is_too_large = not self.session.out_of_budget()
             raise

@@ -54,8 +54,22 @@ def _suggest_more_time(proof: Proof) -> str:
     return f"allow {more}" if more else "`--find-lemmas` gives it all the time that `--timeout` allows"
 
 
+def _underived_lemmas(result: Result, proof: Proof) -> str | None:
+    names = _join(failure.conjunct for failure in proof.failures if failure.is_simulated)
+    if not names:
+        return None
+    return (
+        f"{names}: add a `@lemma` that is false in the first state of the counterexample to induction, and true in "
+        "every reachable one. It may rely on the derived lemmas. `--find-lemmas` tries a slower search for one."
+    )
+
+
 def _undecided_failures(result: Result, proof: Proof) -> str | None:
-    names = _join(failure.conjunct for failure in proof.failures if failure.reachable is None)
+    names = _join(
+        failure.conjunct
+        for failure in proof.failures
+        if failure.reachable is None and not failure.is_simulated
+    )
     if not names:
         return None
     return (
@@ -74,6 +88,9 @@ def _unreached(result: Result, proof: Proof) -> str | None:
 
 def _unknown(result: Result, proof: Proof) -> str | None:
     reached = {prop.name for prop in result.properties if prop.kind == "sometimes"}
+    reached |= {
+        failure.conjunct for failure in proof.failures if failure.is_simulated
+    }  # it has its own advice
     undecided = _join(
         each.conjunct
         for each in proof.obligations
@@ -119,6 +136,7 @@ def _unsaved_lemmas(result: Result, proof: Proof) -> str | None:
 _RULES: list[Callable[[Result, Proof], str | None]] = [
     _false_lemmas,
     _missing_lemmas,
+    _underived_lemmas,
     _undecided_failures,
     _unreached,
     _unknown,

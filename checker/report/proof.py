@@ -38,14 +38,20 @@ def brief_proof_lines(result: Result, proof: Proof, width: int) -> list[Line]:
     """Format the limits of a proof, its first counterexample to induction unless a property is false, and the advice."""
     lines = [*_format_bounds(proof, width)[1:], *_format_cross_checks(proof, width)]
     if proof.failures and not result.violated:
-        first, others = proof.failures[0], len(proof.failures) - 1
-        more = f" ({others} more with --verbose)" * bool(others)
-        title = f"{first.trace.kind}: {_describe_failure(first)}{more}"
-        lines += [line(), *wrapped(title, width, 0, "bold yellow")]
-        lines += [*_trace_lines(first, width, verbose=False), line()]
-        lines += [each for text in outline(first.why) for each in wrapped(text, width, hang=4)]
-        lines += wrapped(_describe_reachability(first), width)
+        others = len(proof.failures) - 1
+        lines += brief_failure_lines(
+            proof.failures[0], width, f" ({others} more with --verbose)" if others else ""
+        )
     return lines + next_lines(result, proof, width)
+
+
+def brief_failure_lines(failure: InductionFailure, width: int, remark: str = "") -> list[Line]:
+    """Format a counterexample to induction in short. The remark follows its title."""
+    title = f"{failure.trace.kind}: {_describe_failure(failure)}{remark}"
+    lines = [line(), *wrapped(title, width, 0, "bold yellow")]
+    lines += [*_trace_lines(failure, width, verbose=failure.is_simulated), line()]
+    lines += [each for text in outline(failure.why) for each in wrapped(text, width, hang=4)]
+    return lines + wrapped(_describe_reachability(failure), width)
 
 
 def failures_of(result: Result, proof: Proof, width: int) -> list[Line]:
@@ -182,6 +188,8 @@ def _describe_failure(failure: InductionFailure) -> str:
 
 
 def _describe_distance(failure: InductionFailure) -> str:
+    if failure.is_simulated:
+        return "its first state satisfies the properties and lemmas of the spec, and all derived lemmas"
     if failure.resists_search:
         return "the lemma search found no lemma that excludes its first state"
     fewest = ", which is the minimum" if failure.minimal else ""

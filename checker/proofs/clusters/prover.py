@@ -22,7 +22,7 @@ from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions, Walks
 from checker.engine.search.search import DEADLOCK
 from checker.engine.temporal.refinement.step_property import prepare_refinements
-from checker.frontend.declared import STEPS, Declaration
+from checker.frontend.declared import STEPS, Declaration, Property
 from checker.frontend.marks import marked_methods
 from checker.frontend.network_lemmas import proof_fields_in
 from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, may_send_negatives
@@ -65,6 +65,9 @@ EARLY_STEPS, LATE_STEPS = 1_500, 10_000
 DETOUR_S, DETOUR_SHARE = 120.0, 0.5
 """Limits for a proof for any size that stands in for one size: its seconds, and its part of the timeout."""
 
+ONE_SIZE_S = 60.0
+"""Time limit for the circuits of one size of node classes, after the proof for any size has failed."""
+
 _UNKNOWN = Verdict(Evidence.UNKNOWN)
 _PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
 
@@ -74,22 +77,42 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
     if any_size:
         signed = _prove_with_negatives(request, session)
         return _ClusterProver(request, session, any_size=True).run() if signed is None else signed
+    if derives_lemmas(request) and request.plan.method == "auto":
+        if (general := _prove_by_detour(request, session)) is not None:
+            return general
+        with session.time_limit(None if session.timeout_s else ONE_SIZE_S, "proving one size"):
+            return _prove_one_size(request, session)
+    return _prove_one_size(request, session)
+
+
+def _prove_by_detour(request: ProofRequest, session: Session) -> Result | None:
+    """Return the result of a proof for any size, if it decides the one size that was asked for."""
+    if request.emit or request.recheck:
+        return None
+    with suppress(SpecError), session.time_share(DETOUR_SHARE), session.time_limit(DETOUR_S, "any size"):
+        general = _ClusterProver(request, session, any_size=True, is_detour=True).run()
+        if general.holds or (
+            general.violated and dict(general.constants) == constants_of(request.declaration.model)
+        ):
+            return general
+    return None
+
+
+def _prove_one_size(request: ProofRequest, session: Session) -> Result:
     # At a fixed size, an abstraction serves only to find lemmas, or to use those about its network.
     plan, declaration = request.plan, request.declaration
+    if request.network_lemmas:
+        return _ClusterProver(request, session, any_size=False).run()
     if plan.method != "bmc" and _fields_in_lemmas(cast(AnyCluster, declaration.model)):
         # A subclass may have no abstraction; an error in the spec is raised again below.
         with suppress(SpecError):
             return _ClusterProver(request, session, any_size=False).run()
     if plan.method == "bmc" or not plan.infers_lemmas or has_own_lemmas(declaration):
         return proof_of(request, session)
-    if _sends_plain_integers(declaration) and not (request.emit or request.recheck):
-        # They make the circuit for one size harder than the formulas for all sizes.
-        with suppress(SpecError), session.time_share(DETOUR_SHARE), session.time_limit(DETOUR_S, "any size"):
-            general = _ClusterProver(request, session, any_size=True, is_detour=True).run()
-            if general.holds or (
-                general.violated and dict(general.constants) == constants_of(declaration.model)
-            ):
-                return general
+    # Plain integers make the circuit for one size harder than the formulas for all sizes.
+    is_hard = _sends_plain_integers(declaration) and not (derives_lemmas(request) and plan.method == "auto")
+    if is_hard and (general := _prove_by_detour(request, session)) is not None:
+        return general
     real = proof_of(evolve(request, plan=Plan("induction", None, find_lemmas=False)), session)
     proved = {prop.name for prop in real.properties if prop.verdict.evidence is Evidence.PROVED}
     goals = tuple(prop for prop in request.selected if prop.kind != "sometimes")
@@ -182,6 +205,8 @@ class _ClusterProver:
         self._is_detour = is_detour
         self._model = cast(AnyCluster, request.declaration.model)
         self._goals = [prop.name for prop in request.selected if prop.kind != "sometimes"]
+        self._searchable = list(self._goals)
+        self._goals += request.network_lemmas
         self._why_not: dict[str, str] = {}
         self._walks: dict[object, Result] = {}
         self._refusal: SpecError | None = None
@@ -299,6 +324,7 @@ class _ClusterProver:
             selected=(*selection.properties, *refined.added),
             deadlock=False,
             refined=refined,
+            network_lemmas=(),
         )
         session.obligations = []
         result = proof_for_any_size(request, session) if self._any_size else proof_of(request, session)
@@ -367,11 +393,16 @@ class _ClusterProver:
     def _find_real_violation(self, constants: dict[str, Any]) -> Result | None:
         """Search the cluster with these constants, and more messages. At a fixed size, the report does that."""
         model = evolve(self._model, **self._changed_constants(constants))
-        if not self._any_size or model in self._searched or not self._goals or self._session.out_of_budget():
+        if (
+            not self._any_size
+            or model in self._searched
+            or not self._searchable
+            or self._session.out_of_budget()
+        ):
             return None
         self._searched.append(model)
         options = evolve(self._request.search, keep_going=False, deadlock=False, temporal=False)
-        names, result = self._goals, None
+        names, result = self._searchable, None
         self._session.begin("searching on an unbounded network")
         budget = evolve(options.budget, timeout_s=self._session.seconds_left(SEARCH_S))
         with suppress(Unsupported):
@@ -385,7 +416,7 @@ class _ClusterProver:
 
     def _find_larger_violation(self, steps: int) -> Result | None:
         request, session = self._request, self._session
-        names = self._goals if self._any_size and not self._is_detour else ()
+        names = self._searchable if self._any_size and not self._is_detour else ()
         result = find_larger_violation(request.declaration, names, request.search, session, steps)
         return None if result is None else result_of_violation(request, session, result)
 
@@ -396,7 +427,7 @@ class _ClusterProver:
         decided = {} if best is None else {prop.name: prop for prop in self._carry_over(*best)}
         unconfirmed = {}
         if best is not None and self._assumes_own_guess(*best):
-            real = {*self._goals, *names_of(request.declaration)}
+            real = {*self._searchable, *names_of(request.declaration)}
             unconfirmed = {name: decided.pop(name) for name in [*decided] if name in real and decided[name]}
         names = [
             prop.name
@@ -413,7 +444,8 @@ class _ClusterProver:
         blank = blank_result(request, self._session)
         result = blank if best is None else self._with_proof(blank, *best)
         properties = []
-        for prop in request.selected:
+        lemmas = [Property(name, "lemma", getattr(self._model, name), "") for name in request.network_lemmas]
+        for prop in (*request.selected, *lemmas):
             why = self._why_not.get(prop.name) or self._session.out_of_budget() or "time ran out"
             unknown = PropertyResult(prop.name, prop.kind, prop.doc, _UNKNOWN, f"not proved: {why}")
             properties.append(decided.pop(prop.name, unknown))

@@ -12,6 +12,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.compiler.compile_model import ModelCompiler
+from checker.engine.search.behaviour import gc_paused
 from checker.frontend.declared import Declaration, Property
 from checker.lang import source
 from checker.lang.errors import SpecError
@@ -83,7 +84,8 @@ class NodeAdviser:
             if (instance := self._finder.find_violation(goal)) is not None:
                 raise GoalViolated(goal, instance)
         self._vocabulary.has_positions = self._has_lists and self._stages == 0
-        return [name for group in self._list_groups() for name in self._add(group)]
+        with gc_paused():
+            return [name for group in self._list_groups() for name in self._add(group)]
 
     def replace(self, name: str) -> Sequence[str]:
         """See `Adviser`."""
@@ -144,16 +146,15 @@ class NodeAdviser:
                 predicate = self._compiler.compile_predicate(
                     Property(name, "lemma", scope[name], ""), "lemma"
                 )
-            except SpecError as error:
-                print("NOT COMPILED", clause.text, error.problem.what)
+            except SpecError:  # such as a comparison of two enumerations that are never equal
                 continue
-            assert not self._compiler.unit.functions
+            if self._compiler.unit.functions:  # the claims would take it for one of the program's own
+                del self._compiler
+                continue
             self._claims.add(predicate)
             if name in self._claims.pre_state:
                 self.lemmas[name], self._functions[name], self._groups[name] = clause, scope[name], group
                 names.append(name)
-            else:
-                print("UNSUPPORTED", clause.text, self._claims.unsupported[name])
         return names
 
     def _choose_name(self, clause: Clause) -> str:

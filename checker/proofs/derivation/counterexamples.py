@@ -28,8 +28,8 @@ from checker.proofs.session import Session
 from checker.result.exploration import Move
 from checker.result.proof import TO_INDUCTION, WELL_DEFINED, InductionFailure
 
-MAX_STEPS = 30_000
-"""The budget of one search."""
+MAX_STEPS, STEPS_PER_TRIAL = 24_000, 6
+"""The budget of one search, and what a change and a test of the hypotheses cost."""
 
 Change = tuple[str, Any]
 """A description of what was changed, and the state after that."""
@@ -132,7 +132,7 @@ class CounterexampleFinder:
         start = sum(sample.instance.steps for sample in samples)
         for trial, (sample, obligation) in enumerate(cycle(zip(samples, obligations, strict=True))):
             if (
-                trial + sum(each.instance.steps for each in samples) - start > MAX_STEPS
+                trial * STEPS_PER_TRIAL + sum(each.instance.steps for each in samples) - start > MAX_STEPS
                 or self._session.out_of_budget()
             ):
                 break

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import combinations, product
+from itertools import combinations, product, starmap
 from typing import Any
 
 from attrs import frozen
@@ -59,12 +59,16 @@ def relate_to_nodes(own: Analysis, states: Sequence[Row]) -> Iterator[Candidates
     vocabulary, subject = own.table.vocabulary, own.subject
     for role in vocabulary.roles:
         is_single = vocabulary.is_single(role)
-        title = snake_case(role.cls.__name__) if is_single else "every"
+        title = snake_case(role.cls.__name__) if is_single else "any_node"
         loop = f"{subject.loop} for m in w.nodes" + (" if m != n" if subject.variables[0] == "n" else "")
         table = Table(vocabulary, loop, f"{subject.variables}, m", states)
         yield _relate(own, table, Term("m", title, NODE), role, is_specific=is_single)
         for name in () if is_single else (x for x in subject.terms if x.is_node and x.text != "n"):
-            yield _relate(own, own.table, name, role, is_specific=True)
+            has_role = own.table.compile(
+                "True", [*name.needs, *vocabulary.has_role(f"w.nodes[{name.text}]", role)]
+            )
+            if True in starmap(has_role, own.table.rows):
+                yield _relate(own, own.table, name, role, is_specific=True)
 
 
 def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: bool) -> Candidates:
@@ -76,7 +80,11 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
     fields += vocabulary.look_up(
         fields, [x for x in keys if x is not name and (is_specific or not x.is_node)]
     )
-    table = table.mix(fields, [[(row[0], row[other], *row[2:]) for row in table.rows] for other in (2, 3)])
+    table = table.mix(
+        fields,
+        [[(row[0], row[other], *row[2:]) for row in table.rows] for other in (2, 3)],
+        Term(node, "", role, needs=name.needs),
+    )
     across = _compare(table, product(fields, own.terms))
     tests = [*table.list_modes(x for x in fields if x.text != f"{name.text} in w.down")]
     modes = [x for x in tests if _is_mode(x) and x.operator != ">" and (is_specific or x.terms[0].is_lookup)]
@@ -125,7 +133,7 @@ def relate_pair(vocabulary: Vocabulary, first: Subject, second: Subject, states:
     ]
     guards: list[Guard] = [*keys, *((*key, test) for key in keys if len(key) < 3 for test in tests)]
     unequal = [table.compare(x.terms[0], "!=", x.terms[1]) for x in equalities if not is_same]
-    name = f"two_{first.name}" if is_same else f"{first.name}_and_{second.name}"
+    name = f"{first.name}_pairs_have" if is_same else f"{first.name}_and_{second.name}_have"
     return table.find_clauses(name, guards, [*across, *unequal], _fits_pair)
 
 

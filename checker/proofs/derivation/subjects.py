@@ -309,7 +309,20 @@ class Vocabulary:
         for role in self.roles:
             loop = " if ".join(["for n, s in w.nodes.items()", *self.has_role("s", role)])
             terms = Term("n", "itself", NODE), *self.list_node_terms("n", "s", role)
-            yield Subject(snake_case(role.cls.__name__), loop, "n, s", terms)
+            yield Subject(snake_case(role.cls.__name__), loop, "n, s", (*terms, *self._list_coverage(terms)))
+
+    def _list_coverage(self, terms: Iterable[Term]) -> Iterator[Term]:
+        """Yield whether each set or dict of nodes has all peers of a role."""
+        for whole in (each for each in terms if getattr(key_type(each), "cls", None) is NodeId):
+            for role in self.roles:
+                peers = " and ".join(["u != n", *self.has_role("w.nodes[u]", role)])
+                text, name = (
+                    f"{{}}all(u in {whole.text} for u in w.nodes if {peers})",
+                    f"{whole.name}_{{}}_peers",
+                )
+                yield evolve(
+                    make_test(text, name, ("", "not "), ("has", "lacks"), *whole.needs), is_incidental=True
+                )
 
     def list_packets(self, field: str) -> Iterator[Subject]:
         """Yield a subject for each class of message in a field of the state."""
@@ -352,11 +365,11 @@ class Vocabulary:
                     loop = f"k, v in enumerate({whole.text})"
                     position = Term("k", "position", key_type(whole), f"len {whole.origin}")
                     terms = [position, *self.walk(Term("v", "item", whole.type.item, whole.origin))]
+            is_plain = (len(self.roles) == 1 and not owner.is_packet) or not owner.variables
+            name = whole.name.removeprefix("history_") if is_plain else f"{owner.name}_{whole.name}"
             loops = " if ".join([owner.loop, *whole.needs]) + f" for {loop}"
             variables = ", ".join(filter(None, [owner.variables, loop.partition(" in ")[0]]))
-            yield Subject(
-                whole.name.removeprefix("history_"), loops.strip(), variables, tuple(terms), owner, whole
-            )
+            yield Subject(name, loops.strip(), variables, tuple(terms), owner, whole)
 
 
 def key_type(term: Term) -> ty.FiniteType | None:

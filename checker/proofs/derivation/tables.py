@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Container, Iterable, Iterator,
 from copy import copy
 from enum import Enum
 from functools import cache, reduce
-from itertools import chain, starmap
+from itertools import chain, repeat, starmap
 from math import inf
 from random import Random
 from typing import Any
@@ -26,7 +26,10 @@ from checker.lang import types as ty
 from checker.lang.plain import is_guessed
 from checker.proofs.derivation.subjects import Term, Vocabulary, snake_case
 
-MAX_ROWS, ROWS_PER_STATE, VARIANTS = 4000, 2, 12
+MAX_ROWS, ROWS_PER_STATE, VARIANTS = 3000, 2, 12
+
+MAX_NAME = 64
+"""A longer name of a lemma leaves out the guard."""
 
 MIN_SUPPORT = 8
 """A clause must apply to this many rows."""
@@ -79,7 +82,9 @@ def state_clause(name: str, loop: str, guard: Guard, conclusion: str, needs: Ite
     premises = dict.fromkeys([*(text for atom in guard for text in (*atom.needs, atom.text)), *needs])
     condition = f" if {' and '.join(premises)}" if premises else ""
     suffix = f"_if_{'_and_'.join(atom.name for atom in guard)}" if guard else ""
-    return Clause(name + suffix, f"all({conclusion} {loop}{condition})")
+    return Clause(
+        name + suffix if len(name + suffix) <= MAX_NAME else name, f"all({conclusion} {loop}{condition})"
+    )
 
 
 @frozen
@@ -121,19 +126,30 @@ class Table:
                 break
         self.real = (1 << len(self.rows)) - 1
         self._mixed: Collection[Term] = ()
-        self._variants: Sequence[Sequence[Row]] = ()
+        self._mixed_rows: Sequence[Row] = ()
+        self._copies, self._shared = 0, ""
         self.list_values, self._split = cache(self._list_values), cache(self._split_rows)
 
-    def mix(self, terms: Collection[Term], variants: Sequence[Sequence[Row]]) -> Table:
-        """Return a table whose variants evaluate some terms on other rows. A clause must relate those to the rest."""
-        table = copy(self)
-        table._mixed, table._variants, table._split = terms, variants, cache(table._split_rows)
+    def mix(
+        self, terms: Collection[Term], variants: Sequence[Sequence[Row]], shared: Term | None = None
+    ) -> Table:
+        """Return a table whose variants evaluate some terms on other rows. A clause must relate those to the rest.
+
+        A subexpression that those terms have `shared` is evaluated only once.
+        """
+        table, rows = copy(self), [*self.rows, *chain(*variants)]
+        values = repeat(None) if shared is None else starmap(self.compile(shared.text, shared.needs), rows)
+        table._mixed, table._copies, table._split = terms, len(variants) + 1, cache(table._split_rows)
+        table._shared = "_shared" if shared is None else shared.text
+        table._mixed_rows = [(*row, value) for row, value in zip(rows, values, strict=False)]
         return table
 
     def compile(self, text: str, needs: Sequence[str] = ()) -> Callable[..., Any]:
         """Return an expression as a function of a row. It returns `...` where the needs fail."""
-        source = f"lambda {self._variables}: {format_guarded(text, needs)}"
-        function: Callable[..., Any] = eval(source, self.vocabulary.classes)  # noqa: S307 - names of fields and classes
+        return self._define(self._variables, format_guarded(text, needs))
+
+    def _define(self, parameters: str, body: str) -> Callable[..., Any]:
+        function: Callable[..., Any] = eval(f"lambda {parameters}: {body}", self.vocabulary.classes)  # noqa: S307 - names of fields and classes
         return function
 
     def _list_values(self, term: Term) -> list[Any]:
@@ -141,18 +157,18 @@ class Table:
 
     def _split_rows(self, term: Term) -> Mapping[Any, int]:
         """Return the rows and variants in which a term has each value."""
-        values = self.list_values(term)
         if term in self._mixed:
-            values = [*values, *starmap(self.compile(term.text, term.needs), chain(*self._variants))]
+            text = format_guarded(term.text, term.needs).replace(self._shared, "_shared")
+            values = list(starmap(self._define(f"{self._variables}, _shared", text), self._mixed_rows))
+        else:
+            values = self.list_values(term)
         codes = {value: chr(index) for index, value in enumerate(dict.fromkeys(values))}
         text, zeros = "".join(map(codes.__getitem__, reversed(values))), "0" * len(codes)
         split = {x: int(text.translate(zeros[:i] + "1" + zeros[i + 1 :]), 2) for i, x in enumerate(codes)}
         split.pop(..., None)
-        if not self._variants:
+        if not self._copies:
             return self._vary(term, split)
-        shifts = [
-            number * len(self.rows) for number in range(1 if term in self._mixed else len(self._variants) + 1)
-        ]
+        shifts = [number * len(self.rows) for number in range(1 if term in self._mixed else self._copies)]
         return {value: _union(rows << shift for shift in shifts) for value, rows in split.items()}
 
     def _vary(self, term: Term, real: Mapping[Any, int]) -> Mapping[Any, int]:
@@ -184,6 +200,8 @@ class Table:
             true |= rows & _union(passing)
         defined = _union(self._split(a).values()) & _union(self._split(b).values())
         text, name = f"{a.text} {relation} {b.text}", f"{a.name}_{_WORDS[relation]}_{b.name}"
+        if a.name == b.name and relation in ("==", "!="):
+            name = f"{'same' if relation == '==' else 'other'}_{a.name}"
         if offset:
             text += f" + {getattr(offset, 'text', offset)}"
             name += f"_plus_{getattr(offset, 'name', offset)}"

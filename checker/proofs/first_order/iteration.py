@@ -12,6 +12,7 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
 from checker.compiler.loop_summaries import DOMAIN, summarise_loop, summarise_map
 from checker.compiler.loops import without_order_check
+from checker.frontend.owners import Owner, owner_of
 from checker.lang.types import BagType, IntType, MapType, SetType, TupleType
 from checker.proofs.first_order import numbers
 from checker.proofs.first_order.collections import from_generators, unordered_sequence
@@ -353,6 +354,13 @@ def _iterate(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Ite
 
 def _summarise(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Items, domain: Value) -> Items:
     summary = summarise_loop(node, m.functions, is_indexed=isinstance(domain, Indexed))
+    if (
+        summary is None
+        and node.until is None
+        and node.at is not None
+        and owner_of(node.at.file) is Owner.QUORATE
+    ):
+        return _require_no_change(m, node, env, accumulators, domain)
     if summary is None:
         raise Unsupported(
             "sorting, or a loop whose iterations depend on each other,",
@@ -360,6 +368,25 @@ def _summarise(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: I
         )
     scope = {**env, **dict(zip(node.accumulators, accumulators.items, strict=True)), DOMAIN: domain}
     return expect(Items, m.value(summary, scope))
+
+
+def _require_no_change(
+    m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Items, domain: Value
+) -> Items:
+    """Encode a loop of Quorate's own, which the user cannot rewrite, such as the one that records each node's start.
+
+    If no iteration changes the first values of the accumulators, they are the result. Otherwise the loop counts as stuck.
+    """
+    for item in generators_of(m, domain):
+        scope = {
+            **env,
+            **dict(zip(node.accumulators, accumulators.items, strict=True)),
+            node.name: item.value,
+        }
+        after = m.value_under(item.condition, node.body, scope, item.variables)
+        if after is not None:
+            m.fail(exists(item.variables, conj((item.condition, neg(equal(m, after, accumulators))))))
+    return accumulators
 
 
 ITERATION: dict[type[Expr], Handler] = {

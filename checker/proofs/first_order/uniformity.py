@@ -29,7 +29,7 @@ from checker.lang import source
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.plain import is_guessed, is_partial
 from checker.lang.type_parts import all_parts, direct_parts
-from checker.lang.types import IntType, MapType, SeqType, SetType, SortType
+from checker.lang.types import Guess, IntType, MapType, SeqType, SetType, SortType
 from checker.proofs.first_order.errors import CODE, INSTEAD
 from checker.proofs.first_order.free_constants import FreeConstants, identifiers_in
 from checker.proofs.guessed_types import declare_with_caps, share_guesses, widen_for_stores
@@ -241,6 +241,11 @@ class _Comparison:
             return False
         if isinstance(left, SortType):
             return left.cls is right.cls
+        if isinstance(left, SetType) and all(
+            x.capacity is None or x.guess is not Guess.NONE for x in (left, right)
+        ):
+            # Only an instance with many possible members guesses a capacity, and the proof ignores that.
+            return left.mutable == right.mutable and self.matches(left.item, right.item)
         if not attrs.has(type(left)):
             return left is right or bool(left == right)
         text = self._free_text(left)

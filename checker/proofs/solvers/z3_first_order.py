@@ -74,16 +74,11 @@ class FirstOrderQuery:
         self._solver: Address = z3.mk_simple_solver(context)
         z3.solver_inc_ref(context, self._solver)
         self._thread = SolverThread(self._check, lambda: z3.interrupt(context))
-        self._refused: FirstOrderAnswer | None = None
+        self._text, self._assumed = text, assumed
         try:
             options = {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb, "mbqi": model_based}
             z3.set_options(context, self._solver, **options, ctrl_c=False)
-            z3.solver_from_string(context, self._solver, text.encode())
-            z3.raise_error(context)
-            self._terms = {_bool_constant(z3, context, name): name for name in assumed}
             self._thread.start()
-        except Z3Error as error:
-            self._refused = self._unknown_answer(error)
         except BaseException:
             self.close()
             raise
@@ -94,8 +89,6 @@ class FirstOrderQuery:
         if not context:
             raise InternalError("the query was used after it was closed")
         try:
-            if self._refused is not None:
-                return self._refused
             (code, seconds), reason = self._thread.result(self._watch)
             self._is_reusable = not reason
             if code:
@@ -106,7 +99,9 @@ class FirstOrderQuery:
             return FirstOrderAnswer("unknown", seconds, reason or f"Z3 gave up: {message}")
         except Z3Error as error:
             self._is_reusable = False
-            return self._unknown_answer(error)
+            return FirstOrderAnswer(
+                "unknown", self._watch.seconds, self._watch.reason_to_stop() or f"Z3 gave up: {error}"
+            )
         finally:
             if not self._thread.running:  # it can still be running after a second Ctrl-C
                 self.close()
@@ -123,14 +118,14 @@ class FirstOrderQuery:
                 self._z3.del_context(context)
 
     def _check(self) -> tuple[int, float]:
-        """Return Z3's result code and the elapsed seconds."""
+        """Return Z3's result code and the elapsed seconds. Parsing takes as long as most queries, so it is here too."""
+        self._z3.solver_from_string(self._context, self._solver, self._text.encode())
+        self._z3.raise_error(self._context)
+        self._terms = {_bool_constant(self._z3, self._context, name): name for name in self._assumed}
         array = (ctypes.c_void_p * len(self._terms))(*self._terms)
         code: int = self._z3.solver_check_assumptions(self._context, self._solver, len(array), array)
         self._z3.raise_error(self._context)
         return code, self._watch.seconds
-
-    def _unknown_answer(self, error: Z3Error) -> FirstOrderAnswer:
-        return FirstOrderAnswer("unknown", self._watch.seconds, f"Z3 gave up: {error}")
 
 
 def _bool_constant(z3: Any, context: Address, name: str) -> Address:
