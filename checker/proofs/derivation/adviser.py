@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import closing, suppress
 from functools import cached_property
 from itertools import combinations_with_replacement, count
 from random import Random
@@ -21,10 +22,14 @@ from checker.lang.types import SeqType
 from checker.proofs.derivation.counterexamples import CounterexampleFinder
 from checker.proofs.derivation.facts import analyse, relate_pair, relate_to_nodes
 from checker.proofs.derivation.samples import Sample, list_rows, take_samples
-from checker.proofs.derivation.subjects import Vocabulary
+from checker.proofs.derivation.subjects import Vocabulary, rename
 from checker.proofs.derivation.tables import Candidates, Clause
 from checker.proofs.derivation.witnesses import Alternatives, find_witnesses
 from checker.proofs.first_order.claims import Claims
+from checker.proofs.first_order.conditions import Condition
+from checker.proofs.first_order.efforts import WHOLE
+from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.lemmas.formatting import format_method
 from checker.proofs.session import Session
 from checker.result.proof import FoundLemma, InductionFailure
@@ -49,6 +54,8 @@ class NodeAdviser:
         self._free = claims.model.machine.free
         self.lemmas: dict[str, Clause] = {}
         """Every lemma that was handed to the prover."""
+        self.doubtful: set[str] = set()
+        self._replacements: set[str] = set()
         self.failures: dict[str, InductionFailure] = {}
         self._functions: dict[str, Callable[..., Any]] = {}
         self._groups: dict[str, Candidates | Alternatives] = {}
@@ -80,17 +87,21 @@ class NodeAdviser:
         if self._stages == 0 or not self._samples:
             return ()
         self._stages -= 1
-        for goal in self._goals:
+        for goal in () if self.lemmas else self._goals:
             if (instance := self._finder.find_violation(goal)) is not None:
                 raise GoalViolated(goal, instance)
+        if not self.lemmas:
+            self._vocabulary.decreasing.update(self._list_decreasing())
         self._vocabulary.has_positions = self._has_lists and self._stages == 0
         with gc_paused():
             return [name for group in self._list_groups() for name in self._add(group)]
 
     def replace(self, name: str) -> Sequence[str]:
-        """See `Adviser`."""
+        """See `Adviser`. If a replacement fails too, the fact is probably true, but needs the protocol's own argument."""
         self._rejected.add(self.lemmas[name])
-        return self._add(self._groups[name])
+        names = [] if name in self._replacements else self._add(self._groups[name])
+        self._replacements.update(names)
+        return names
 
     def refute(self, name: str, hypotheses: Collection[str]) -> bool:
         """See `Adviser`."""
@@ -138,24 +149,49 @@ class NodeAdviser:
         known, names = {clause.text for clause in self.lemmas.values()}, []
         for clause in (each for each in group.choose(self._rejected) if each.text not in known):
             name = self._choose_name(clause)
-            text, file = f"def {name}(self, w):\n    return {clause.text}\n", f"<lemma {next(_serial)}>"
-            source.register_generated(file, text, [source.at_class(self._vocabulary.scope.cls)] * 2)
-            scope = {**self._vocabulary.classes, "__name__": self._vocabulary.scope.cls.__module__}
-            exec(compile(text, file, "exec", dont_inherit=True), scope)  # noqa: S102 - names of fields and classes
-            try:
-                predicate = self._compiler.compile_predicate(
-                    Property(name, "lemma", scope[name], ""), "lemma"
-                )
-            except SpecError:  # such as a comparison of two enumerations that are never equal
-                continue
-            if self._compiler.unit.functions:  # the claims would take it for one of the program's own
-                del self._compiler
-                continue
-            self._claims.add(predicate)
-            if name in self._claims.pre_state:
-                self.lemmas[name], self._functions[name], self._groups[name] = clause, scope[name], group
+            if (function := self._compile(name, "lemma", "w", clause.text)) is not None:
+                self.lemmas[name], self._functions[name], self._groups[name] = clause, function, group
+                self.doubtful.update([name] if clause.is_doubtful else ())
                 names.append(name)
         return names
+
+    def _compile(self, name: str, kind: Any, states: str, expression: str) -> Callable[..., Any] | None:
+        """Add a predicate to the claims, and return it as a function. Return None if it has no encoding."""
+        cls = self._vocabulary.scope.cls
+        text, file = f"def {name}(self, {states}):\n    return {expression}\n", f"<lemma {next(_serial)}>"
+        source.register_generated(file, text, [source.at_class(cls)] * 2)
+        scope = {**self._vocabulary.classes, "__name__": cls.__module__}
+        exec(compile(text, file, "exec", dont_inherit=True), scope)  # noqa: S102 - names of fields and classes
+        try:
+            predicate = self._compiler.compile_predicate(Property(name, kind, scope[name], ""), kind)
+        except SpecError:
+            return None
+        if self._compiler.unit.functions:  # the claims would take such a helper for one of the program's own
+            del self._compiler
+            return None
+        self._claims.add(predicate)
+        return None if name in self._claims.unsupported else scope[name]
+
+    def _list_decreasing(self) -> Iterator[tuple[Any, str]]:
+        """Yield the integers of a node that a step may lower, as far as the handlers' code shows without any lemma."""
+        vocabulary, claims = self._vocabulary, self._claims
+        for role, node in zip(vocabulary.roles, vocabulary.list_nodes(), strict=True):
+            for term in (each for each in node.terms if vocabulary.is_ordered(each) and not each.needs):
+                later = rename(term.text, {"s": "after.nodes[n]"})
+                name = self._choose_name(Clause(f"{node.name}_{term.name}_grows", ""))
+                is_compiled = self._compile(
+                    name, "step", "w, after", f"all({term.text} <= {later} {node.loop})"
+                )
+                queries = (
+                    [Condition(x, {})] for action in claims.actions for x in claims.preserved(name, action)
+                )
+                with (
+                    suppress(Unsupported),
+                    closing(prove_each(self._session, claims.model.signature, queries, WHOLE)) as answers,
+                ):
+                    if is_compiled and not any(isinstance(answer, str) for answer in answers):
+                        continue
+                yield role.cls, term.text
 
     def _choose_name(self, clause: Clause) -> str:
         stem = re.sub(r"[\W_]+", "_", clause.name).strip("_")

@@ -12,12 +12,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations, product, starmap
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.lang import types as ty
 from checker.lang.plain import is_guessed
 from checker.proofs.derivation.subjects import LENGTH, NODE, Subject, Term, Vocabulary, snake_case
-from checker.proofs.derivation.tables import OFFSET, Atom, Candidates, Guard, Row, Table
+from checker.proofs.derivation.tables import OFFSET, Atom, Candidates, Guard, Row, Table, has_epoch
 
 
 @frozen
@@ -100,9 +100,14 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
         guards += [
             (*case, *guard) for guard in ((), *combinations([*links, *epochs], 1), *product(epochs, modes))
         ]
-    return table.find_clauses(
-        subject.name, guards, (x for x in (*across, *tests) if subject.is_mentioned_in(x.text))
-    )
+    conclusions = (x for x in (*across, *tests) if subject.is_mentioned_in(x.text))
+
+    def is_doubtful(guard: Guard, conclusion: Atom) -> bool:
+        field = conclusion.terms[0].text.replace(node, "s")
+        is_lower_bound = conclusion.operator in (">", ">=") and (role.cls, field) in vocabulary.decreasing
+        return is_lower_bound and not has_epoch(guard)
+
+    return evolve(table.find_clauses(subject.name, guards, conclusions), is_doubtful=is_doubtful)
 
 
 def relate_pair(vocabulary: Vocabulary, first: Subject, second: Subject, states: Sequence[Row]) -> Candidates:

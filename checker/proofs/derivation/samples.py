@@ -23,7 +23,7 @@ from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import with_each_quorum
 from checker.proofs.session import Session
 
-STEPS = (300, 5000, 9000, 2000, 1500)
+STEPS = (300, 4000, 7000, 1500, 800)
 """The number of steps at the smallest size, and at each of the next sizes."""
 
 WEIGHTS = ((8,), (0.3, 2), (0.3, 1, 4), (1, 3), (0, 0.3, 1), (0.3, 1))

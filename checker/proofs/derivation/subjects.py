@@ -120,6 +120,8 @@ class Vocabulary:
         self.quantities.relate_keys()
         self.has_positions = False
         """True once the items of lists are examined, and not only their lengths."""
+        self.decreasing: set[tuple[Any, str]] = set()
+        """The integers that a handler may lower, each as the class of a role and a term of its node."""
         self.classes: dict[str, Any] = {}
         self.imports: dict[str, tuple[str, str]] = {}
         self._state: dict[str, Any] = dict(declaration.state.fields)

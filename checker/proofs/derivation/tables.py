@@ -20,7 +20,7 @@ from math import inf
 from random import Random
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, field, frozen
 
 from checker.lang import types as ty
 from checker.lang.plain import is_guessed
@@ -71,10 +71,11 @@ Guard = tuple[Atom, ...]
 
 @frozen
 class Clause:
-    """A lemma, as a name and an expression."""
+    """A lemma, as a name and an expression. One that `is_doubtful` holds in the samples, although the code may break it."""
 
     name: str
     text: str
+    is_doubtful: bool = field(default=False, eq=False)
 
 
 def state_clause(name: str, loop: str, guard: Guard, conclusion: str, needs: Iterable[str]) -> Clause:
@@ -94,16 +95,29 @@ class Candidates:
     subject: str
     loop: str
     implications: Sequence[tuple[Guard, Atom, int]]
+    is_doubtful: Callable[[Guard, Atom], bool] = lambda *_: False
 
     def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
-        """Yield those that exclude a further variant. One that the prover has rejected makes room for weaker ones."""
-        covered = 0
-        for guard, atom, excluded in self.implications:
+        """Yield those that exclude a further variant. A doubtful one hides no other.
+
+        One that the prover has rejected makes room for others, but not for its own conclusion in some mode.
+        """
+        covered, failed = 0, set[Atom]()
+        for guard, atom, excluded in sorted(self.implications, key=lambda each: self.is_doubtful(*each[:2])):
             if (excluded & ~covered).bit_count() >= MIN_EXCLUDED[len(guard)]:
                 clause = state_clause(f"{self.subject}_{atom.name}", self.loop, guard, atom.text, atom.needs)
-                if clause not in rejected:
+                if clause in rejected:
+                    failed.add(atom)
+                elif atom not in failed or has_epoch(guard):
                     covered |= excluded
-                    yield clause
+                    yield evolve(clause, is_doubtful=self.is_doubtful(guard, atom))
+
+
+def has_epoch(guard: Guard) -> bool:
+    """True if a guard says that two numbers are equal, such as the terms of a node and of a message."""
+    return any(
+        x.operator == "==" and len(x.terms) == 2 and isinstance(x.terms[0].type, ty.IntType) for x in guard
+    )
 
 
 class Table:

@@ -29,7 +29,7 @@ SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
 WHOLE = (Effort("triggers", SOON),)
 """The one attempt at a claim before it is split into cases. Most claims need no other."""
 
-OPTIONAL = (Effort("triggers", LATER),)
+OPTIONAL = (Effort("triggers", SOON, 1),)
 """The schedule for a derived lemma, which may well be false."""
 
 QUICK = (

@@ -29,12 +29,16 @@ from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import FIRST, MORE, OPTIONAL, QUICK, SHORT, WHOLE, ClaimProof, Effort
 from checker.proofs.first_order.errors import Unsupported
-from checker.proofs.first_order.logic import Formula, Junction, Quantified
+from checker.proofs.first_order.integers import meaning
+from checker.proofs.first_order.logic import Formula, Junction, Quantified, Symbol, symbols
 from checker.proofs.first_order.polling import polling
 from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.session import Session
 from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import Obligation
+
+FOREIGN_SYMBOLS = (0, 2)
+"""Hundreds of derived lemmas swamp the solver. It first gets those with at most so many symbols beyond the claim's."""
 
 ClaimKey = tuple[str, str]
 """A (conjunct, action) pair."""
@@ -79,6 +83,10 @@ class Adviser(Protocol):
     @property
     def lemmas(self) -> Collection[str]:
         """The names of its conjuncts."""
+
+    @property
+    def doubtful(self) -> Collection[str]:
+        """Those of them that are likely to be false."""
 
     @property
     def failures(self) -> Collection[str]:
@@ -392,17 +400,24 @@ class InductionProver:
         own = {name: formula for name, formula in assumed.items() if name not in self._optional}
         depths = sorted({0, *map(_alternation_depth, own.values())})
         tiers = [{name: x for name, x in own.items() if _alternation_depth(x) <= depth} for depth in depths]
-        if len(own) < len(assumed):
-            likely = {
-                name: x
-                for name, x in assumed.items()
-                if name in own or name in self._needed or not _alternation_depth(x)
-            }
-            tiers = [likely, assumed]
+        if self._adviser is not None and len(own) < len(assumed):
+            tiers = [*(self._select_related(assumed, claim, most) for most in FOREIGN_SYMBOLS), assumed]
         for hypotheses in tiers:
             if not conditions or hypotheses != conditions[-1].assumed:
                 conditions.append(Condition(claim, hypotheses, boundary))
         return conditions
+
+    def _select_related(self, assumed: Mapping[str, Formula], claim: Claim, most: int) -> dict[str, Formula]:
+        """Leave out the optional hypotheses that are doubtful, or have more than a few symbols which the claim lacks."""
+        assert self._adviser is not None
+        known, doubtful = _state_symbols(claim.violation), self._adviser.doubtful
+        return {
+            name: formula
+            for name, formula in assumed.items()
+            if name not in self._optional
+            or name in self._needed
+            or (name not in doubtful and len(_state_symbols(formula) - known) <= most)
+        }
 
     def find_disabled_actions(self, result: InductionResult) -> tuple[str, ...]:
         """Return the actions that a brief attempt shows to be disabled in every state of the invariant."""
@@ -441,6 +456,11 @@ class InductionProver:
             if isinstance(answer, str):
                 exceeded[text] = None
         result.bounds = tuple(exceeded)
+
+
+@lru_cache(1000)
+def _state_symbols(formula: Formula) -> frozenset[Symbol]:
+    return frozenset(symbol for symbol in symbols([formula]) if not meaning(symbol))
 
 
 @lru_cache(1000)

@@ -364,7 +364,8 @@ def _summarise(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: I
     if summary is None:
         raise Unsupported(
             "sorting, or a loop whose iterations depend on each other,",
-            "Write it with all(...), any(...), sum(...), max(...) or a comprehension.",
+            "If the order does not matter, drop sorted(...). Otherwise use min(...), max(...), all(...), any(...), "
+            "sum(...) or a comprehension.",
         )
     scope = {**env, **dict(zip(node.accumulators, accumulators.items, strict=True)), DOMAIN: domain}
     return expect(Items, m.value(summary, scope))
