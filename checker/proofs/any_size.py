@@ -26,13 +26,11 @@ from checker.compiler.compile_model import compile_model
 from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import FAIRNESS, Declaration
-from checker.lang import source
 from checker.lang.errors import InternalError, counted
 from checker.lang.node_handlers import parts_of
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType, SetType
-from checker.lang.wrappers import as_written
 from checker.proofs.api import (
     ProofRequest,
     attempt_proof,
@@ -46,7 +44,7 @@ from checker.proofs.api import (
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
 from checker.proofs.clusters.abstraction import is_abstraction
 from checker.proofs.cross_check import cross_check
-from checker.proofs.derivation.adviser import GoalViolated, NodeAdviser
+from checker.proofs.derivation.adviser import GoalViolated, NodeAdviser, has_own_lemmas
 from checker.proofs.evidence import list_solvers
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.efforts import FIRST, MORE
@@ -158,12 +156,6 @@ def _prove_node_classes(
         violated = PropertyResult(violation.name, "always", "", Verdict(Evidence.VIOLATED), "")
         blank = blank_result(evolve(request, declaration=violation.instance), session)
         return evolve(blank, properties=(violated,), verdict=violated.verdict), True
-
-
-def has_own_lemmas(declaration: Declaration) -> bool:
-    """True if the author has written a lemma. Node classes come with generated ones, which prove little alone."""
-    files = (as_written(lemma.function).__code__.co_filename for lemma in declaration.lemmas)
-    return not all(map(source.is_generated, files))
 
 
 def _goals(request: ProofRequest) -> list[str]:
@@ -310,8 +302,7 @@ class _AnySize:
         )
         goals = [name for name in _goals(self.request) if name in names]
         guesses = {**self.attempt.rests_on, **self.attempt.lemmas.cores}
-        is_draft = self.adviser is not None and not has_own_lemmas(self.request.declaration)
-        efforts = (FIRST,) if is_draft else (FIRST, MORE)
+        efforts = (FIRST,) if self.adviser is not None and self.adviser.is_draft else (FIRST, MORE)
         inductor = InductionProver(self.claims, self.session, efforts, guesses, self.adviser)
         induction = inductor.find_inductive_subset(names, [*goals, WELL_DEFINED])
         if self._proves(induction):

@@ -32,7 +32,7 @@ from checker.lang.model import constants_of
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType
-from checker.proofs.any_size import derives_lemmas, has_own_lemmas, proof_for_any_size
+from checker.proofs.any_size import derives_lemmas, proof_for_any_size
 from checker.proofs.api import ProofRequest, blank_result, proof_of, result_of_violation
 from checker.proofs.attempt import SEARCH_S, Plan
 from checker.proofs.clusters.abstraction import (
@@ -46,6 +46,7 @@ from checker.proofs.clusters.abstraction import (
     with_many_messages,
 )
 from checker.proofs.clusters.lost_outputs import may_prune_lost_outputs
+from checker.proofs.derivation.adviser import has_own_lemmas
 from checker.proofs.first_order.errors import CODE
 from checker.proofs.guessed_types import declare_like
 from checker.proofs.larger_violations import find_larger_violation

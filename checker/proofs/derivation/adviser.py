@@ -19,6 +19,7 @@ from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.type_parts import all_parts
 from checker.lang.types import SeqType
+from checker.lang.wrappers import as_written
 from checker.proofs.derivation.counterexamples import CounterexampleFinder
 from checker.proofs.derivation.facts import analyse, relate_pair, relate_to_nodes
 from checker.proofs.derivation.samples import Sample, list_rows, take_samples
@@ -35,6 +36,12 @@ from checker.proofs.session import Session
 from checker.result.proof import FoundLemma, InductionFailure
 
 _serial = count(1)
+
+
+def has_own_lemmas(declaration: Declaration) -> bool:
+    """True if the author has written a lemma. Node classes come with generated ones, which prove little alone."""
+    files = (as_written(lemma.function).__code__.co_filename for lemma in declaration.lemmas)
+    return not all(map(source.is_generated, files))
 
 
 class GoalViolated(Exception):
@@ -54,6 +61,7 @@ class NodeAdviser:
         self._free = claims.model.machine.free
         self.lemmas: dict[str, Clause] = {}
         """Every lemma that was handed to the prover."""
+        self.is_draft = not has_own_lemmas(declaration)
         self.doubtful: set[str] = set()
         self._replacements: set[str] = set()
         self.failures: dict[str, InductionFailure] = {}

@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import lru_cache, partial
 from itertools import cycle
 from random import Random
 from typing import Any
 
 from checker.checking.verdicts import trace_of
+from checker.engine.network.fields import find_reads
 from checker.engine.simulation.cluster import DELIVER, Instance, Taken
 from checker.engine.why.explain import explain_false, explain_step
 from checker.frontend.declared import Declaration
@@ -28,11 +30,16 @@ from checker.proofs.session import Session
 from checker.result.exploration import Move
 from checker.result.proof import TO_INDUCTION, WELL_DEFINED, InductionFailure
 
-MAX_STEPS, STEPS_PER_TRIAL = 24_000, 6
-"""The budget of one search, and what a change and a test of the hypotheses cost."""
+MAX_STEPS = 40_000
+"""The budget of one search."""
 
-Change = tuple[str, Any]
-"""A description of what was changed, and the state after that."""
+SINGLE_CHANGES = 400
+"""The first trials change only one part, which gives the clearest explanation."""
+
+Change = tuple[str, Callable[[], Any]]
+"""A description of what is changed, and a function that returns the state after that."""
+
+_order = lru_cache(10_000)(order)
 
 
 class _Broken(Exception):
@@ -53,6 +60,7 @@ class _Obligation:
         self.instance, self.name, declaration = instance, name, instance.declaration
         declared = {prop.name: prop for prop in (*declaration.properties, *declaration.lemmas)}
         self.property = declared.get(name)
+        self._read = find_reads(declaration, as_written(self.property.function)) if self.property else {}
         functions = {
             **lemmas,
             **{x.name: as_written(x.function) for x in declared.values() if x.kind != "step"},
@@ -64,6 +72,15 @@ class _Obligation:
             return bool(function(self.instance.model, *states))
         except Exception:
             return False
+
+    def reads(self, description: str) -> bool:
+        """True if the conjunct reads the field that a description names."""
+        return description.split("`")[1] in self._read
+
+    def holds_in(self, state: Any) -> bool:
+        """False if the conjunct is an invariant, and a state violates it."""
+        prop = self.property
+        return prop is None or prop.kind == "step" or self._holds(as_written(prop.function), state)
 
     def admits(self, state: Any) -> bool:
         """True if a state satisfies the hypotheses."""
@@ -127,52 +144,64 @@ class CounterexampleFinder:
         self._session.begin(f"looking for a counterexample to induction for {name}")
         if (sampled := self._find_sampled(name, [name])) is not None:
             return _report(*sampled, "A simulated run ends with this step", reachable=True)
-        samples, random = self._samples[:3], Random(self._session.seed)
+        samples, random = self._samples[1:3] or self._samples, Random(self._session.seed)
         obligations = [_Obligation(sample.instance, name, hypotheses, self._lemmas) for sample in samples]
-        start = sum(sample.instance.steps for sample in samples)
+        end = MAX_STEPS + sum(sample.instance.steps for sample in samples)
         for trial, (sample, obligation) in enumerate(cycle(zip(samples, obligations, strict=True))):
-            if (
-                trial * STEPS_PER_TRIAL + sum(each.instance.steps for each in samples) - start > MAX_STEPS
-                or self._session.out_of_budget()
-            ):
+            if trial + sum(each.instance.steps for each in samples) > end or self._session.out_of_budget():
                 break
-            state, changed = random.choice(sample.states), list[str]()
-            for _ in range(1 + random.randrange(1 + trial // 200) % 3):
-                what, state = random.choice(
-                    [*_list_changes(state, random.choice(sample.states))] or [("", state)]
-                )
-                changed += [what] if what else []
-            guard = sample.instance.declaration.guard
-            is_admitted = guard.call(obligation.admits, state)
+            state, changed, call = (
+                random.choice(sample.states),
+                list[str](),
+                sample.instance.declaration.guard.call,
+            )
+            for _ in range(random.choice((1, 1, 2, 3)) if trial > SINGLE_CHANGES else 1):
+                if changes := _list_changes(state, random.choice(sample.states), random):
+                    what, change = random.choices(
+                        changes, [3 if obligation.reads(x) else 1 for x, _ in changes]
+                    )[0]
+                    state, changed = change(), [*changed, what]
             try:
-                if changed and (is_admitted or trial % 4 == 0):
-                    play(sample.instance, state, obligation.watch, random, 20 if is_admitted else 60)
+                if changed and call(obligation.holds_in, state):
+                    play(sample.instance, state, obligation.watch, random, random.choice((10, 20, 40)))
             except _Broken as broken:
-                if guard.call(obligation.admits, broken.before):
-                    before, step = guard.call(
-                        _shrink, obligation, broken.before, broken.step, sample.states[0]
+                if call(obligation.admits, broken.before):
+                    before, step = call(_shrink, obligation, broken.before, broken.step, sample.states[0])
+                    return _report(
+                        obligation,
+                        before,
+                        step,
+                        _explain(changed, is_admitted=call(obligation.admits, state)),
                     )
-                    return _report(obligation, before, step, _explain(changed, is_admitted=is_admitted))
         return None
 
 
-def _list_changes(state: Any, other: Any) -> Iterator[Change]:
-    """Yield the states that take one field of a node, one timer, or one member of a set from another state."""
-    for name, node in state.nodes.pairs():
-        for source in (each for each in other.nodes.values() if type(each) is type(node)):
-            for field in (each for each in field_names(type(node)) if each not in fixed_fields(type(node))):
-                if (value := getattr(source, field)) != getattr(node, field):
-                    nodes = state.nodes.set(name, _replace(node, field, value))
-                    yield f"the field `{field}` of `{type(node).__name__}`", _replace(state, "nodes", nodes)
-        for timer in (
-            sorted(other.timers[name] ^ state.timers[name]) if type(other.nodes[name]) is type(node) else ()
-        ):
+def _list_changes(state: Any, other: Any, random: Random) -> list[Change]:
+    """Return ways to take a field or a timer of one node from another state, or a member of a set."""
+    name, source = random.choice(list(state.nodes)), random.choice(list(other.nodes))
+    node, donor, changes = state.nodes[name], other.nodes[source], list[Change]()
+    if type(node) is type(donor):
+        for field in (x for x in _list_fields(node) if getattr(node, x) != getattr(donor, x)):
+            change = partial(_replace_node, state, name, {field: getattr(donor, field)})
+            changes.append((f"the field `{field}` of `{type(node).__name__}`", change))
+        for timer in sorted(other.timers[source] ^ state.timers[name]):
             timers = state.timers.set(name, state.timers[name] ^ {timer})
-            yield f"when the timer `{timer}` is set", _replace(state, "timers", timers)
+            changes.append((f"when the timer `{timer}` is set", partial(_replace, state, "timers", timers)))
     for (members, replace), (others, _) in zip(_list_sets(state), _list_sets(other), strict=True):
-        for member in sorted(members ^ others, key=order)[::3]:
+        candidates = sorted(others - members, key=_order)
+        for member in random.sample(candidates, min(len(candidates), 3)):
             cls = type(getattr(member, "message", member)).__name__
-            yield f"when there is a `{cls}`", replace(members ^ {member})
+            changes.append((f"when there is a `{cls}`", partial(replace, members | {member})))
+    return changes
+
+
+def _list_fields(node: Any) -> list[str]:
+    return [name for name in field_names(type(node)) if name not in fixed_fields(type(node))]
+
+
+def _replace_node(state: Any, name: Any, fields: Mapping[str, Any]) -> Any:
+    node = state.nodes[name]
+    return _replace(state, "nodes", state.nodes.set(name, rebuild(node, type(node), fields)))
 
 
 def _list_sets(state: Any) -> Iterator[tuple[frozenset[Any], Callable[[frozenset[Any]], Any]]]:
@@ -199,11 +228,11 @@ def _shrink(obligation: _Obligation, before: Any, step: Taken, first: Any) -> tu
             yield from (replace(members - {each}) for each in sorted(members, key=order, reverse=True))
         for name, node in state.nodes.pairs():
             blank = next(each for each in first.nodes.values() if type(each) is type(node))
-            fields = [each for each in field_names(type(node)) if each not in fixed_fields(type(node))]
-            for reset in (fields, *([field] for field in fields)):
-                smaller = rebuild(node, type(node), {field: getattr(blank, field) for field in reset})
-                if smaller != node:
-                    yield _replace(state, "nodes", state.nodes.set(name, smaller))
+            fields = {
+                x: getattr(blank, x) for x in _list_fields(node) if getattr(blank, x) != getattr(node, x)
+            }
+            groups = [fields, *({x: value} for x, value in fields.items())] if fields else []
+            yield from (_replace_node(state, name, group) for group in groups)
 
     while found := next(
         ((x, again) for x in list_smaller(before) if (again := obligation.repeat(x, step))), None

@@ -86,26 +86,37 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
         Term(node, "", role, needs=name.needs),
     )
     across = _compare(table, product(fields, own.terms))
+
+    def may_decrease(atom: Atom) -> bool:
+        return (role.cls, atom.terms[0].text.replace(node, "s")) in vocabulary.decreasing
+
     tests = [*table.list_modes(x for x in fields if x.text != f"{name.text} in w.down")]
     modes = [x for x in tests if _is_mode(x) and x.operator != ">" and (is_specific or x.terms[0].is_lookup)]
     links = [*modes, *filter(_is_position_below, across)]
     if not is_specific and vocabulary.network == "pending":
         links += [table.compare(name, "!=", x) for x in subject.terms if x.is_node and x.text != "n"]
-    # An epoch is a number that the node has reached, such as a term. While it stays there, more is known about it.
-    reached = {x.terms: x.false & table.real for x in across if x.operator == ">=" and is_specific}
+    # An epoch is a growing number that the node has reached, such as a term. While it stays there, more is known.
+    reached = {
+        x.terms: x.false & table.real
+        for x in across
+        if x.operator == ">=" and is_specific and not may_decrease(x)
+    }
+    equalities = sorted(
+        (x for x in across if x.operator == "=="), key=lambda x: (x.true & table.real).bit_count()
+    )
     guards: list[Guard] = []
     for case in [(), *((table.adopt(x),) for x in own.modes)]:
         rows = case[0].true if case else -1
-        epochs = [x for x in across if x.operator == "==" and not reached.get(x.terms, -1) & rows]
+        epochs = {
+            x.terms[0]: x for x in equalities if not reached.get(x.terms, -1) & rows
+        }.values()  # the latest
         guards += [
             (*case, *guard) for guard in ((), *combinations([*links, *epochs], 1), *product(epochs, modes))
         ]
     conclusions = (x for x in (*across, *tests) if subject.is_mentioned_in(x.text))
 
     def is_doubtful(guard: Guard, conclusion: Atom) -> bool:
-        field = conclusion.terms[0].text.replace(node, "s")
-        is_lower_bound = conclusion.operator in (">", ">=") and (role.cls, field) in vocabulary.decreasing
-        return is_lower_bound and not has_epoch(guard)
+        return conclusion.operator in (">", ">=") and may_decrease(conclusion) and not has_epoch(guard)
 
     return evolve(table.find_clauses(subject.name, guards, conclusions), is_doubtful=is_doubtful)
 

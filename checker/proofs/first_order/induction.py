@@ -85,6 +85,10 @@ class Adviser(Protocol):
         """The names of its conjuncts."""
 
     @property
+    def is_draft(self) -> bool:
+        """True if the spec has no lemmas of its own, so that its conjuncts alone deserve little effort."""
+
+    @property
     def doubtful(self) -> Collection[str]:
         """Those of them that are likely to be false."""
 
@@ -215,7 +219,9 @@ class InductionProver:
         if adviser is None:
             yield self._current_efforts
             return
-        yield OPTIONAL if name in self._optional else QUICK
+        yield (
+            OPTIONAL if name in self._optional else QUICK[:1] if adviser.is_draft or self._optional else QUICK
+        )
         with suppress(OutOfBudget):
             session.poll()
             if name in self._optional:
@@ -224,7 +230,7 @@ class InductionProver:
             while lemmas := session.call_aside(adviser.derive):
                 result.invariant += lemmas
                 result.tried.clear()
-                yield QUICK
+                yield QUICK[:1]
             is_refuted = session.call_aside(partial(adviser.refute, name, result.invariant))
             if not is_refuted:
                 yield self._current_efforts
@@ -242,7 +248,9 @@ class InductionProver:
         lemmas = {other for other, predicate in self.claims.predicates.items() if predicate.kind == "lemma"}
         lemmas -= set(self._optional) - self._needed
         conditions = partial(self._conditions, result, without=name, guess=lemmas)
-        (in_bounds,) = self._prove_each([conditions(self.claims.holds_in_state(name))], QUICK)
+        (in_bounds,) = self._prove_each(
+            [conditions(self.claims.holds_in_state(name))], QUICK[:1] if self._optional else QUICK
+        )
         if isinstance(in_bounds, str):
             return
         proofs = [self._minimise(in_bounds, {x for x in result.invariant if x not in self._optional})]
