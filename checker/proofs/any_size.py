@@ -47,7 +47,7 @@ from checker.proofs.cross_check import cross_check
 from checker.proofs.derivation.adviser import GoalViolated, NodeAdviser, has_own_lemmas
 from checker.proofs.evidence import list_solvers
 from checker.proofs.first_order.claims import Claims
-from checker.proofs.first_order.efforts import FIRST, MORE
+from checker.proofs.first_order.efforts import FIRST, MORE, QUICK
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evidence import ClaimKey, recheck_conditions, write_conditions
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants, with_unread
@@ -302,7 +302,7 @@ class _AnySize:
         )
         goals = [name for name in _goals(self.request) if name in names]
         guesses = {**self.attempt.rests_on, **self.attempt.lemmas.cores}
-        efforts = (FIRST,) if self.adviser is not None and self.adviser.is_draft else (FIRST, MORE)
+        efforts = (QUICK,) if self.adviser is not None and self.adviser.is_draft else (FIRST, MORE)
         inductor = InductionProver(self.claims, self.session, efforts, guesses, self.adviser)
         induction = inductor.find_inductive_subset(names, [*goals, WELL_DEFINED])
         if self._proves(induction):

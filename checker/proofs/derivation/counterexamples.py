@@ -65,6 +65,9 @@ class _Obligation:
             **lemmas,
             **{x.name: as_written(x.function) for x in declared.values() if x.kind != "step"},
         }
+        self._derived = set(lemmas.values())
+        self.path: list[Any] = []
+        """The states of the current run."""
         self._hypotheses = [functions[each] for each in hypotheses if each in functions]
 
     def _holds(self, function: Callable[..., Any], *states: Any) -> bool:
@@ -90,6 +93,20 @@ class _Obligation:
                 return False
         return True
 
+    def is_beyond_lemmas(self) -> bool:
+        """True if a state of the path satisfies all hypotheses, and its last state at least the spec's own.
+
+        A derived lemma that has become false since then is not inductive, so it no longer counts as a hypothesis.
+        """
+        last = self.path[-1]
+        if not any(map(self.admits, reversed(self.path))):
+            return False
+        kept = [function for function in self._hypotheses if self._holds(function, last)]
+        if any(function not in kept and function not in self._derived for function in self._hypotheses):
+            return False
+        self._hypotheses = kept
+        return True
+
     def is_broken_by(self, before: Any, step: Taken) -> bool:
         """True if the conjunct does not hold after a step. A step that raises breaks only `well_defined`."""
         if self.property is None or step.world is None:
@@ -99,6 +116,7 @@ class _Obligation:
 
     def watch(self, before: Any, step: Taken) -> None:
         """Raise _Broken for a step that breaks the conjunct."""
+        self.path += [before] if not self.path or self.path[-1] is not before else []
         if self.is_broken_by(before, step):
             raise _Broken(before, step)
 
@@ -161,11 +179,12 @@ class CounterexampleFinder:
                         changes, [3 if obligation.reads(x) else 1 for x, _ in changes]
                     )[0]
                     state, changed = change(), [*changed, what]
+            obligation.path = []
             try:
                 if changed and call(obligation.holds_in, state):
                     play(sample.instance, state, obligation.watch, random, random.choice((10, 20, 40)))
             except _Broken as broken:
-                if call(obligation.admits, broken.before):
+                if call(obligation.is_beyond_lemmas):
                     before, step = call(_shrink, obligation, broken.before, broken.step, sample.states[0])
                     return _report(
                         obligation,

@@ -116,7 +116,9 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
     conclusions = (x for x in (*across, *tests) if subject.is_mentioned_in(x.text))
 
     def is_doubtful(guard: Guard, conclusion: Atom) -> bool:
-        return conclusion.operator in (">", ">=") and may_decrease(conclusion) and not has_epoch(guard)
+        may_break = conclusion.operator in (">", ">=") and may_decrease(conclusion) and not has_epoch(guard)
+        # A fact about every node tends to restate the goal, and one about `s.leader` also applies to its leader.
+        return may_break or not is_specific or name.text.startswith("s.")
 
     return evolve(table.find_clauses(subject.name, guards, conclusions), is_doubtful=is_doubtful)
 

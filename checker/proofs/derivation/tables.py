@@ -71,7 +71,7 @@ Guard = tuple[Atom, ...]
 
 @frozen
 class Clause:
-    """A lemma, as a name and an expression. One that `is_doubtful` holds in the samples, although the code may break it."""
+    """A lemma, as a name and an expression. The solver gets one that `is_doubtful` only as a last resort."""
 
     name: str
     text: str
@@ -98,7 +98,7 @@ class Candidates:
     is_doubtful: Callable[[Guard, Atom], bool] = lambda *_: False
 
     def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
-        """Yield those that exclude a further variant. A doubtful one hides no other.
+        """Yield those that exclude a further variant. A doubtful one hides no other that is not.
 
         One that the prover has rejected makes room for others, but not for its own conclusion in some mode.
         """

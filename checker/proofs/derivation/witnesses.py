@@ -19,6 +19,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from checker.lang.types import BoolType, EnumType
 from checker.proofs.derivation.facts import Analysis
 from checker.proofs.derivation.subjects import Subject, Term, rename
 from checker.proofs.derivation.tables import (
@@ -53,10 +54,18 @@ class Alternatives:
     """Clauses, the strongest first, each with a function that tests it on the samples."""
 
     clauses: Sequence[tuple[Clause, Callable[[], bool]]]
+    is_doubtful: bool = False
 
     def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
         """Yield the first that holds, and that the prover has not rejected."""
-        return islice((clause for clause, holds in self.clauses if clause not in rejected and holds()), 1)
+        return islice(
+            (
+                evolve(clause, is_doubtful=self.is_doubtful)
+                for clause, holds in self.clauses
+                if clause not in rejected and holds()
+            ),
+            1,
+        )
 
 
 class _Matcher:
@@ -164,16 +173,19 @@ def find_witnesses(own: Analysis, witnesses: Sequence[Subject], smallest: int) -
         usable = [row for row in rows if row not in degenerate]
         for matcher in matchers if len(usable) >= MIN_ROWS else ():
             for pattern, equations in matcher.find(usable):
+                if not _is_telling(subject, matcher, equations):
+                    continue
                 some = [(matcher.witness.name, matcher.format_some(equations))]
-                for voter in (
+                voters = [
                     x for x in matcher.slots if x.is_node and all(x is not each.slot for each in equations)
-                ):
+                ]
+                for voter in voters:
                     if voter.text != "p.to":
                         yield state(guard, rows, equations, matcher.list_quorums(voter, equations))
                     elif subject.variables[0] == "n":  # the broadcast of a single node sends nothing
                         some += matcher.list_quorums(voter, equations)
-                if any(x.term for x in equations) or not guard:
-                    yield state(guard, rows, equations, some)
+                is_loose = bool(voters) and len(_list_data(equations)) < 2
+                yield evolve(state(guard, rows, equations, some), is_doubtful=is_loose)
                 if guard and _is_own(equations):
                     partial_patterns[matcher][pattern] = equations
     everything = range(len(table.rows))
@@ -191,10 +203,22 @@ def find_witnesses(own: Analysis, witnesses: Sequence[Subject], smallest: int) -
                     yield state((), everything, [*equations, *others], [(name, text)])
 
 
+def _list_data(equations: Sequence[Equation]) -> list[Equation]:
+    return [x for x in equations if x.term and not x.term.is_node]
+
+
+def _is_telling(subject: Subject, matcher: _Matcher, equations: Sequence[Equation]) -> bool:
+    """False for a pattern that leaves all data open, as in "some vote was sent to this node", unless there is none."""
+    has_data = any(
+        not slot.is_node and slot.origin and not isinstance(slot.type, BoolType | EnumType)
+        for slot in matcher.slots
+    )
+    return bool(_list_data(equations)) or not has_data or (subject.variables == "n, s" and len(equations) > 1)
+
+
 def _is_own(equations: Sequence[Equation]) -> bool:
     """True if a witness involves the subject's node, and has some of its data."""
-    terms = [x.term for x in equations if x.term]
-    return any(term.text == "n" for term in terms) and not all(term.is_node for term in terms)
+    return any(x.term and x.term.text == "n" for x in equations) and bool(_list_data(equations))
 
 
 def _keep_largest(patterns: Iterable[int]) -> list[int]:

@@ -37,7 +37,7 @@ from checker.proofs.session import Session
 from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import Obligation
 
-FOREIGN_SYMBOLS = (0, 2)
+FOREIGN_SYMBOLS = (0, 3)
 """Hundreds of derived lemmas swamp the solver. It first gets those with at most so many symbols beyond the claim's."""
 
 ClaimKey = tuple[str, str]
@@ -90,7 +90,7 @@ class Adviser(Protocol):
 
     @property
     def doubtful(self) -> Collection[str]:
-        """Those of them that are likely to be false."""
+        """Those of them that are often false, or lead the solver astray."""
 
     @property
     def failures(self) -> Collection[str]:
@@ -332,7 +332,11 @@ class InductionProver:
                 continue
             if claim not in self._cases:
                 self._cases[claim] = claim.split()
-            yield from (answer for _, answer in prove(self._cases[claim], is_whole=False))
+            for case, outcome in prove(self._cases[claim], is_whole=False):
+                if isinstance(outcome, str) and efforts is OPTIONAL:  # it may be hard, and yet need little
+                    yield from self._prove_each([self._conditions(result, case, guess=guess)[:1]], QUICK)
+                else:
+                    yield outcome
 
     def _minimise(self, proof: ClaimProof, expected: Container[str]) -> ClaimProof:
         """Try to do without each unexpected hypothesis of a proof. It would need a proof too, and may have none."""
