@@ -189,7 +189,7 @@ def _describe_failure(failure: InductionFailure) -> str:
 
 def _describe_distance(failure: InductionFailure) -> str:
     if failure.is_simulated:
-        return "its first state satisfies the properties and lemmas of the spec, and the derived lemmas that are inductive"
+        return "its first state satisfies the properties and lemmas of the spec, and the main derived lemmas"
     if failure.resists_search:
         return "the lemma search found no lemma that excludes its first state"
     fewest = ", which is the minimum" if failure.minimal else ""

@@ -243,6 +243,7 @@ class _ClusterProver:
             if (
                 self._refusal
                 or self._session.out_of_budget()
+                or (best and derives_lemmas(self._request) and not self._request.plan.find_lemmas)
                 or (goals and best and set(goals) <= self._proved_goals(best[1]))
             ):
                 break

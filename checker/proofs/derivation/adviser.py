@@ -30,6 +30,7 @@ from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import WHOLE
 from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.induction import alternation_depth
 from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.lemmas.formatting import format_method
 from checker.proofs.session import Session
@@ -62,7 +63,7 @@ class NodeAdviser:
         self.lemmas: dict[str, Clause] = {}
         """Every lemma that was handed to the prover."""
         self.is_draft = not has_own_lemmas(declaration)
-        self.doubtful: set[str] = set()
+        self.ranks: dict[str, int] = {}
         self._replacements: set[str] = set()
         self.failures: dict[str, InductionFailure] = {}
         self._functions: dict[str, Callable[..., Any]] = {}
@@ -113,7 +114,8 @@ class NodeAdviser:
 
     def refute(self, name: str, hypotheses: Collection[str]) -> bool:
         """See `Adviser`."""
-        if name not in self.failures and (failure := self._finder.find(name, hypotheses)) is not None:
+        trusted = [each for each in hypotheses if self.ranks.get(each, 0) < 2]
+        if name not in self.failures and (failure := self._finder.find(name, trusted)) is not None:
             self.failures[name] = failure
             self._session.announce(failure)
         return name in self.failures
@@ -159,7 +161,11 @@ class NodeAdviser:
             name = self._choose_name(clause)
             if (function := self._compile(name, "lemma", "w", clause.text)) is not None:
                 self.lemmas[name], self._functions[name], self._groups[name] = clause, function, group
-                self.doubtful.update([name] if clause.is_doubtful else ())
+                # A fact such as "a candidate's set of votes is not empty" gives each node a new one, without end.
+                is_endless = (
+                    isinstance(group, Candidates) and alternation_depth(self._claims.hypothesis(name)) > 0
+                )
+                self.ranks[name] = 2 if is_endless else clause.rank
                 names.append(name)
         return names
 

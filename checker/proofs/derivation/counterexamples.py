@@ -30,7 +30,7 @@ from checker.proofs.session import Session
 from checker.result.exploration import Move
 from checker.result.proof import TO_INDUCTION, WELL_DEFINED, InductionFailure
 
-MAX_STEPS = 40_000
+MAX_STEPS = 30_000
 """The budget of one search."""
 
 SINGLE_CHANGES = 400

@@ -71,11 +71,11 @@ Guard = tuple[Atom, ...]
 
 @frozen
 class Clause:
-    """A lemma, as a name and an expression. The solver gets one that `is_doubtful` only as a last resort."""
+    """A lemma, as a name and an expression. `Adviser.ranks` explains its `rank`."""
 
     name: str
     text: str
-    is_doubtful: bool = field(default=False, eq=False)
+    rank: int = field(default=0, eq=False)
 
 
 def state_clause(name: str, loop: str, guard: Guard, conclusion: str, needs: Iterable[str]) -> Clause:
@@ -110,7 +110,7 @@ class Candidates:
                     failed.add(atom)
                 elif atom not in failed or has_epoch(guard):
                     covered |= excluded
-                    yield evolve(clause, is_doubtful=self.is_doubtful(guard, atom))
+                    yield evolve(clause, rank=2 if self.is_doubtful(guard, atom) else 0)
 
 
 def has_epoch(guard: Guard) -> bool:

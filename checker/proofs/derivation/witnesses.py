@@ -54,13 +54,13 @@ class Alternatives:
     """Clauses, the strongest first, each with a function that tests it on the samples."""
 
     clauses: Sequence[tuple[Clause, Callable[[], bool]]]
-    is_doubtful: bool = False
+    rank: int = 1
 
     def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
         """Yield the first that holds, and that the prover has not rejected."""
         return islice(
             (
-                evolve(clause, is_doubtful=self.is_doubtful)
+                evolve(clause, rank=self.rank)
                 for clause, holds in self.clauses
                 if clause not in rejected and holds()
             ),
@@ -181,11 +181,13 @@ def find_witnesses(own: Analysis, witnesses: Sequence[Subject], smallest: int) -
                 ]
                 for voter in voters:
                     if voter.text != "p.to":
-                        yield state(guard, rows, equations, matcher.list_quorums(voter, equations))
+                        yield evolve(
+                            state(guard, rows, equations, matcher.list_quorums(voter, equations)), rank=0
+                        )
                     elif subject.variables[0] == "n":  # the broadcast of a single node sends nothing
                         some += matcher.list_quorums(voter, equations)
                 is_loose = bool(voters) and len(_list_data(equations)) < 2
-                yield evolve(state(guard, rows, equations, some), is_doubtful=is_loose)
+                yield evolve(state(guard, rows, equations, some), rank=2 if is_loose else 1)
                 if guard and _is_own(equations):
                     partial_patterns[matcher][pattern] = equations
     everything = range(len(table.rows))

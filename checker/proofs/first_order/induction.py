@@ -19,6 +19,7 @@ from collections import deque
 from collections.abc import Collection, Container, Generator, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import closing, suppress
 from functools import cache, lru_cache, partial
+from math import inf
 from typing import Protocol
 
 from attrs import define, field
@@ -37,8 +38,8 @@ from checker.proofs.session import Session
 from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import Obligation
 
-FOREIGN_SYMBOLS = (0, 3)
-"""Hundreds of derived lemmas swamp the solver. It first gets those with at most so many symbols beyond the claim's."""
+MAX_FOREIGN = ((0, 0, -1), (inf, 1, -1), (inf, inf, -1))
+"""For each attempt and each rank, how many symbols a derived lemma may have that the claim lacks."""
 
 ClaimKey = tuple[str, str]
 """A (conjunct, action) pair."""
@@ -81,16 +82,12 @@ class Adviser(Protocol):
     """A source of further conjuncts, which it adds to the claims. They are proved like any other, or dropped."""
 
     @property
-    def lemmas(self) -> Collection[str]:
-        """The names of its conjuncts."""
+    def ranks(self) -> Mapping[str, int]:
+        """Its conjuncts: with 0 those that a solver handles well, with 1 those that make new terms, and with 2 the rest."""
 
     @property
     def is_draft(self) -> bool:
         """True if the spec has no lemmas of its own, so that its conjuncts alone deserve little effort."""
-
-    @property
-    def doubtful(self) -> Collection[str]:
-        """Those of them that are often false, or lead the solver astray."""
 
     @property
     def failures(self) -> Collection[str]:
@@ -123,7 +120,7 @@ class InductionProver:
         self.guesses = guesses or {}
         """For each (conjunct, action) pair, a set of hypotheses that is likely to suffice."""
         self._adviser = adviser
-        self._optional: Collection[str] = () if adviser is None else adviser.lemmas
+        self._optional: Collection[str] = () if adviser is None else adviser.ranks
         self._needed: set[str] = set()
         """The optional conjuncts that some proof has assumed."""
         self._current_efforts = efforts[0]
@@ -410,26 +407,30 @@ class InductionProver:
             hypotheses = {name: formula for name, formula in assumed.items() if name in result.derived}
             conditions = [Condition(claim, hypotheses, boundary)]
         own = {name: formula for name, formula in assumed.items() if name not in self._optional}
-        depths = sorted({0, *map(_alternation_depth, own.values())})
-        tiers = [{name: x for name, x in own.items() if _alternation_depth(x) <= depth} for depth in depths]
+        depths = sorted({0, *map(alternation_depth, own.values())})
+        tiers = [{name: x for name, x in own.items() if alternation_depth(x) <= depth} for depth in depths]
         if self._adviser is not None and len(own) < len(assumed):
-            tiers = [*(self._select_related(assumed, claim, most) for most in FOREIGN_SYMBOLS), assumed]
+            tiers = [*self._select_related(assumed, claim), assumed]
         for hypotheses in tiers:
             if not conditions or hypotheses != conditions[-1].assumed:
                 conditions.append(Condition(claim, hypotheses, boundary))
         return conditions
 
-    def _select_related(self, assumed: Mapping[str, Formula], claim: Claim, most: int) -> dict[str, Formula]:
-        """Leave out the optional hypotheses that are doubtful, or have more than a few symbols which the claim lacks."""
+    def _select_related(self, assumed: Mapping[str, Formula], claim: Claim) -> Iterator[dict[str, Formula]]:
+        """Yield growing subsets of the hypotheses, because hundreds of derived lemmas swamp the solver."""
         assert self._adviser is not None
-        known, doubtful = _state_symbols(claim.violation), self._adviser.doubtful
-        return {
-            name: formula
-            for name, formula in assumed.items()
-            if name not in self._optional
-            or name in self._needed
-            or (name not in doubtful and len(_state_symbols(formula) - known) <= most)
+        known, ranks = _state_symbols(claim.violation), self._adviser.ranks
+        foreign = {
+            name: len(_state_symbols(assumed[name]) - known)
+            for name in assumed
+            if name in ranks and name not in self._needed
         }
+        for limits in MAX_FOREIGN:
+            yield {
+                name: x
+                for name, x in assumed.items()
+                if name not in foreign or foreign[name] <= limits[ranks[name]]
+            }
 
     def find_disabled_actions(self, result: InductionResult) -> tuple[str, ...]:
         """Return the actions that a brief attempt shows to be disabled in every state of the invariant."""
@@ -476,10 +477,10 @@ def _state_symbols(formula: Formula) -> frozenset[Symbol]:
 
 
 @lru_cache(1000)
-def _alternation_depth(formula: Formula, universal: bool = True) -> int:
+def alternation_depth(formula: Formula, universal: bool = True) -> int:
     """Return the number of quantifier alternations in a formula. Each one makes it harder for a solver to use."""
     if isinstance(formula, Junction):
-        return max((_alternation_depth(part, universal) for part in formula.parts), default=0)
+        return max((alternation_depth(part, universal) for part in formula.parts), default=0)
     if isinstance(formula, Quantified):
-        return (formula.every != universal) + _alternation_depth(formula.body, formula.every)
+        return (formula.every != universal) + alternation_depth(formula.body, formula.every)
     return 0

@@ -91,7 +91,8 @@ def triggers_of(formula: Quantified) -> list[Trigger]:
         for term in dict.fromkeys(applications(formula.body))
         if term.free & own and term.free <= formula.body.free and _is_matchable(term, own)
     ]
-    chosen = tuple(term for term in premises(formula.body) if term in candidates)
+    # A step may read `table[key]` without testing that the key is there, so that test alone would be a poor trigger.
+    chosen = tuple(x for x in premises(formula.body) if x in candidates and ".is." not in x.symbol.name)
     return list(islice(_complete(chosen, formula.variables, candidates), MAX_TRIGGERS))
 
 
