@@ -39,6 +39,7 @@ from checker.proofs.api import (
     never_taken,
     program_of,
     proof_of,
+    reject_reserved_names,
     result_of_violation,
 )
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
@@ -109,7 +110,7 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     if (violation := _find_early_violation(request, session, free)) is not None:
         return result_of_violation(request, session, violation)
     if derives_lemmas(request):
-        result, is_settled = _prove_node_classes(request, session, claims, free)
+        result, is_settled = _prove_node_classes(request, session, claims.copy(), free)
         if is_settled or not request.plan.find_lemmas:
             return result
     is_hard = is_capped(request.declaration.state) or bool(parts_of(type(request.declaration.model)))
@@ -247,6 +248,7 @@ def claims_of(
     Raises SpecError if an action cannot be encoded, and OutOfBudget once the callback returns a stop reason.
     """
     declaration = request.declaration
+    reject_reserved_names(declaration)
     if request.refined is not None:
         declaration = evolve(declaration, properties=request.refined.own)
     program = compile_model(declaration)
@@ -344,9 +346,9 @@ class _AnySize:
         held = {name: self._holds_for(name, tried) for name in undecided}
         reported = [prop for prop in self.small.properties if prop.name not in induction.unneeded]
         results = tuple(self._decide(prop, induction, held) for prop in reported)
-        notes = self._run_cross_check(
-            [prop.name for prop in results if prop.verdict.evidence is Evidence.PROVED_ANY]
-        )
+        proved = [prop.name for prop in results if prop.verdict.evidence is Evidence.PROVED_ANY]
+        is_idle = self.adviser is not None and set(proved).isdisjoint(_goals(self.request))
+        notes = self._run_cross_check([] if is_idle else proved)
         warnings = self._never_taken()
         return evolve(
             self._build_result(results, induction),

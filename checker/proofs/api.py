@@ -88,7 +88,6 @@ def attempt_proof(
 
     A caller that allows no circuit may pass the `program` that it has compiled.
     """
-    _reject_reserved_names(request.declaration)
     session.titles = step_titles(request.declaration)
     session.begin("compiling")
     program = program or program_of(request)
@@ -145,7 +144,7 @@ def result_of_violation(request: ProofRequest, session: Session, searched: Resul
     return evolve(blank, constants=searched.constants, properties=properties, verdict=overall(properties))
 
 
-def _reject_reserved_names(declaration: Declaration) -> None:
+def reject_reserved_names(declaration: Declaration) -> None:
     """Raise SpecError for a property named like a built-in proof goal, which would shadow it and leave it unchecked."""
     for prop in (*declaration.properties, *declaration.lemmas):
         if prop.name in (WELL_DEFINED, DEADLOCK):
@@ -165,7 +164,7 @@ def program_of(request: ProofRequest, *, checks_order: bool = True) -> Program:
 
     If it `checks_order`, a loop over a set is stuck unless all orders are known to agree. A proof for one size needs that.
     """
-    _reject_reserved_names(request.declaration)
+    reject_reserved_names(request.declaration)
     refined = request.refined
     own = request.declaration if refined is None else evolve(request.declaration, properties=refined.own)
     program = compile_model(own, checks_order=checks_order)

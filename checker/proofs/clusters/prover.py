@@ -78,12 +78,18 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
     if any_size:
         signed = _prove_with_negatives(request, session)
         return _ClusterProver(request, session, any_size=True).run() if signed is None else signed
-    if derives_lemmas(request) and request.plan.method == "auto":
-        if (general := _prove_by_detour(request, session)) is not None:
-            return general
-        with session.time_limit(None if session.timeout_s else ONE_SIZE_S, "proving one size"):
-            return _prove_one_size(request, session)
-    return _prove_one_size(request, session)
+    # Node classes, and plain integers in messages, make the circuit for one size harder than the formulas for all.
+    declaration, is_derived = request.declaration, derives_lemmas(request) and request.plan.method == "auto"
+    is_draft = request.plan.method != "bmc" and request.plan.infers_lemmas and not has_own_lemmas(declaration)
+    is_hard = (
+        is_draft
+        and _sends_plain_integers(declaration)
+        and not _fields_in_lemmas(cast(AnyCluster, declaration.model))
+    )
+    if (is_derived or is_hard) and (general := _prove_by_detour(request, session)) is not None:
+        return general
+    with session.time_limit(ONE_SIZE_S if is_derived and not session.timeout_s else None, "proving one size"):
+        return _prove_one_size(request, session)
 
 
 def _prove_by_detour(request: ProofRequest, session: Session) -> Result | None:
@@ -110,10 +116,6 @@ def _prove_one_size(request: ProofRequest, session: Session) -> Result:
             return _ClusterProver(request, session, any_size=False).run()
     if plan.method == "bmc" or not plan.infers_lemmas or has_own_lemmas(declaration):
         return proof_of(request, session)
-    # Plain integers make the circuit for one size harder than the formulas for all sizes.
-    is_hard = _sends_plain_integers(declaration) and not (derives_lemmas(request) and plan.method == "auto")
-    if is_hard and (general := _prove_by_detour(request, session)) is not None:
-        return general
     real = proof_of(evolve(request, plan=Plan("induction", None, find_lemmas=False)), session)
     proved = {prop.name for prop in real.properties if prop.verdict.evidence is Evidence.PROVED}
     goals = tuple(prop for prop in request.selected if prop.kind != "sometimes")
@@ -381,10 +383,8 @@ class _ClusterProver:
         changed = [
             f" with {name}={value}" for name, value in self._changed_constants(dict(result.constants)).items()
         ]
-        return (
-            f"it fails{''.join(changed)} {self._describe_assumptions(abstraction)}, as the proof has to assume; "
-            "a search of the cluster itself found no violation"
-        )
+        searched = "; a search of the cluster itself found no violation" if self._searchable else ""
+        return f"it fails{''.join(changed)} {self._describe_assumptions(abstraction)}, as the proof has to assume{searched}"
 
     # -- the real cluster --
 

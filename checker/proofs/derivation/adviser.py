@@ -9,11 +9,13 @@ from functools import cached_property
 from itertools import combinations_with_replacement, count
 from random import Random
 from typing import Any
+from unicodedata import normalize
 
 from attrs import evolve
 
 from checker.compiler.compile_model import ModelCompiler
 from checker.engine.search.behaviour import gc_paused
+from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import Declaration, Property
 from checker.lang import source
 from checker.lang.errors import SpecError
@@ -26,7 +28,7 @@ from checker.proofs.derivation.samples import Sample, list_rows, take_samples
 from checker.proofs.derivation.subjects import Vocabulary, rename
 from checker.proofs.derivation.tables import Candidates, Clause
 from checker.proofs.derivation.witnesses import Alternatives, find_witnesses
-from checker.proofs.first_order.claims import Claims
+from checker.proofs.first_order.claims import BOUNDS, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import WHOLE
 from checker.proofs.first_order.errors import Unsupported
@@ -34,7 +36,7 @@ from checker.proofs.first_order.induction import alternation_depth
 from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.lemmas.formatting import format_method
 from checker.proofs.session import Session
-from checker.result.proof import FoundLemma, InductionFailure
+from checker.result.proof import WELL_DEFINED, FoundLemma, InductionFailure
 
 _serial = count(1)
 
@@ -208,10 +210,7 @@ class NodeAdviser:
                 yield role.cls, term.text
 
     def _choose_name(self, clause: Clause) -> str:
-        stem = re.sub(r"[\W_]+", "_", clause.name).strip("_")
+        stem = normalize("NFKC", re.sub(r"[\W_]+", "_", clause.name).strip("_"))  # as Python does
         names = (stem if number == 1 else f"{stem}_{number}" for number in count(1))
-        return next(
-            x
-            for x in names
-            if x not in self._claims.predicates and not hasattr(self._vocabulary.scope.cls, x)
-        )
+        taken = {*self._claims.predicates, *self._claims.refinements, *dir(self._vocabulary.scope.cls)}
+        return next(name for name in names if name not in {*taken, WELL_DEFINED, DEADLOCK, BOUNDS})

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import builtins
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
@@ -92,6 +93,9 @@ class Subject:
 
 SECOND = {"p": "q", "r": "other", "n": "m", "s": "t", "k": "j", "v": "y"}
 
+RESERVED = {*SECOND, *SECOND.values(), "w", "u", "self", "after", *dir(builtins)}
+"""The names that lemmas use for something other than a class of the spec."""
+
 
 def rename(text: str, names: dict[str, str] = SECOND) -> str:
     """Replace variables in an expression. Attributes and strings stay as they are."""
@@ -132,7 +136,7 @@ class Vocabulary:
         """Return the name by which a lemma refers to a class."""
         path, module = self.scope.reference_to(cls := python_class(cls))
         name = path.replace(".", "_")
-        while self.classes.setdefault(name, cls) is not cls:
+        while name in RESERVED or self.classes.setdefault(name, cls) is not cls:
             name += "_"
         if module is not None and name == path:
             self.imports[name] = module, name

@@ -10,11 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from copy import copy
 
 from attrs import frozen
 
 from checker.compiler.ir.program import Predicate, Transition
 from checker.engine.search.search import DEADLOCK
+from checker.lang.errors import InternalError
 from checker.lang.types import IntType
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, neg, parts
@@ -79,13 +81,22 @@ class Claims:
             self.add(conjunct)
 
     def add(self, conjunct: Predicate) -> None:
-        """Add a conjunct."""
+        """Add a conjunct. With a built-in name, it would be assumed and have other claims than its own."""
+        if conjunct.kind == "lemma" and conjunct.name in (WELL_DEFINED, DEADLOCK, *self.refinements):
+            raise InternalError(f"a lemma has the reserved name `{conjunct.name}`")
         self.predicates[conjunct.name] = conjunct
         if conjunct.kind != "step":
             try:
                 self.pre_state[conjunct.name] = self.model.encode(conjunct, self.model.state)
             except Unsupported as error:
                 self.unsupported[conjunct.name] = error
+
+    def copy(self) -> Claims:
+        """Return claims to which conjuncts can be added without affecting these."""
+        other = copy(self)
+        other.predicates, other.pre_state = dict(self.predicates), dict(self.pre_state)
+        other.unsupported, other._after = dict(self.unsupported), (None, {})
+        return other
 
     @property
     def actions(self) -> tuple[str, ...]:

@@ -15,7 +15,6 @@ These measures keep the queries small:
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Collection, Container, Generator, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import closing, suppress
 from functools import cache, lru_cache, partial
@@ -26,6 +25,7 @@ from attrs import define, field
 
 from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import OutOfBudget
+from checker.lang.errors import InternalError
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import FIRST, MORE, OPTIONAL, QUICK, SHORT, WHOLE, ClaimProof, Effort
@@ -153,16 +153,29 @@ class InductionProver:
         result.unneeded = tuple(name for name in result.invariant if name not in reached)
         result.invariant = [name for name in result.invariant if name in reached]
         result.obligations = tuple(self.session.obligations)
+        self._require_closed(result)
         return result
+
+    def _require_closed(self, result: InductionResult) -> None:
+        """Raise InternalError unless each conjunct has all its proofs, and those assume only other conjuncts."""
+        for name in result.invariant:
+            is_proved = name in result.derived or all(
+                (name, x) in result.proved for x in self._list_actions(name)
+            )
+            if not is_proved or not self._dependencies(result, name) <= set(result.invariant):
+                raise InternalError(f"the proof of `{name}` is incomplete, or assumes what was not proved")
+
+    def _list_actions(self, name: str) -> tuple[str, ...]:
+        return (EVERY_STATE,) if name == DEADLOCK else (INITIAL, *self.claims.actions)
 
     # -- the fixpoint --
 
     def _run_round(self, result: InductionResult, goals: Sequence[str]) -> bool:
         """Make one pass over the goals and their dependencies, checking those that lack a valid proof.
 
-        Return True if a conjunct was dropped or added.
+        Return True if a conjunct was dropped.
         """
-        before = list(result.invariant)
+        before = len(result.undecided)
         worklist = sorted(goals, key=lambda name: not self._may_be_derived(name))
         seen = set(worklist)
         while worklist:
@@ -174,7 +187,7 @@ class InductionProver:
             dependencies = [other for other in result.invariant if other in assumed]
             worklist += dependencies
             seen.update(dependencies)
-        return result.invariant != before
+        return len(result.undecided) != before
 
     def _dependency_closure(self, result: InductionResult, goals: Sequence[str]) -> set[str]:
         """Return the goals and their transitive dependencies."""
@@ -216,9 +229,8 @@ class InductionProver:
         if adviser is None:
             yield self._current_efforts
             return
-        yield (
-            OPTIONAL if name in self._optional else QUICK[:1] if adviser.is_draft or self._optional else QUICK
-        )
+        is_unaided = not (adviser.is_draft or self._optional)  # the spec's own lemmas may well be enough
+        yield OPTIONAL if name in self._optional else FIRST if is_unaided else QUICK[:1]
         with suppress(OutOfBudget):
             session.poll()
             if name in self._optional:
@@ -279,7 +291,7 @@ class InductionProver:
     ) -> tuple[str, str] | None:
         """Prove the claims of a conjunct that lack a valid proof. Return the first action that fails, and why."""
         useful = {name}
-        for action in (EVERY_STATE,) if name == DEADLOCK else (INITIAL, *self.claims.actions):
+        for action in self._list_actions(name):
             if (name, action) in result.proved and self._is_still_valid(result, result.proved[name, action]):
                 continue
             (claims, reason), proved = self._claims_for(name, action), []
@@ -448,27 +460,17 @@ class InductionProver:
 
     def record_exceeded_bounds(self, result: InductionResult) -> None:
         """Record the bounds that initial states and actions are not proved to stay within."""
-        exceeded: dict[str, None] = {}
-        pending: deque[str] = deque()
+        groups = {"an initial state may lie beyond the boundary": list(self.claims.starts_within_boundary())}
+        for action in self.claims.actions:
+            for name, claim in self.claims.stays_in_bounds(action):
+                bound = "the boundary" if name is None else f"the bounds of `{name}`"
+                groups.setdefault(f"`{self.session.title(action)}` may leave {bound}", []).append(claim)
 
-        def queries() -> Iterator[list[Condition]]:
-            for claim in (case for whole in self.claims.starts_within_boundary() for case in whole.split()):
-                pending.append("an initial state may lie beyond the boundary")
-                yield self._conditions(result, claim)
-            for action in self.claims.actions:
-                for name, claim in self.claims.stays_in_bounds(action):
-                    bound = "the boundary" if name is None else f"the bounds of `{name}`"
-                    text = f"`{self.session.title(action)}` may leave {bound}"
-                    if text not in exceeded:
-                        for case in claim.split():
-                            pending.append(text)
-                            yield self._conditions(result, case, guess=())
+        def may_fail(claims: Sequence[Claim]) -> bool:
+            with closing(self._prove_claims(result, claims, set(), QUICK)) as answers:
+                return any(isinstance(answer, str) for answer in answers)
 
-        for answer in self._prove_each(queries(), QUICK):
-            text = pending.popleft()
-            if isinstance(answer, str):
-                exceeded[text] = None
-        result.bounds = tuple(exceeded)
+        result.bounds = tuple(text for text, claims in groups.items() if may_fail(claims))
 
 
 @lru_cache(1000)
