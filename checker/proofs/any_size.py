@@ -515,7 +515,9 @@ class _AnySize:
                 for each in unproved
                 if each.conjunct not in {prop.name, *dropped}
             ]
-            others += [counted(len(dropped), "inferred lemma")] * bool(dropped)
+            if dropped:  # a derived one held in every simulated run, so it hints at the missing argument
+                example = "" if self.adviser is None else f", such as {min(sorted(dropped), key=len)}"
+                others.append(counted(len(dropped), "inferred lemma") + example)
             return induction.undecided[prop.name] + (
                 f"; also unproved: {', '.join(others)}" if others else ""
             )

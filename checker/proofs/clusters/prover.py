@@ -63,6 +63,9 @@ WALKS, WALKS_S = Walks(behaviours=10, depth=30, swarm=True), 3.0
 EARLY_STEPS, LATE_STEPS = 1_500, 10_000
 """The budget for simulating each larger cluster: before a proof, and after it has failed."""
 
+LATE_S = 45.0
+"""Time limit for all simulations after a failed proof. The steps of a protocol that floods its network are slow."""
+
 DETOUR_S, DETOUR_SHARE = 120.0, 0.5
 """Limits for a proof for any size that stands in for one size: its seconds, and its part of the timeout."""
 
@@ -252,7 +255,8 @@ class _ClusterProver:
         is_complete = best is not None and self._proved_goals(best[1]).issuperset(self._goals)
         violation = None if is_complete else self._find_real_violation({})
         if violation is None and not is_complete and self._refusal is None:
-            violation = self._find_larger_violation(LATE_STEPS)
+            with self._session.time_limit(None if self._session.timeout_s else LATE_S, "simulating"):
+                violation = self._find_larger_violation(LATE_STEPS)
         if violation is None and best is None and self._refusal is not None:
             raise self._refusal
         return self._report(best) if violation is None else violation

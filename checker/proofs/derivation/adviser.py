@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import closing, suppress
 from functools import cached_property
-from itertools import combinations_with_replacement, count
+from itertools import combinations_with_replacement, count, product
 from random import Random
 from typing import Any
 from unicodedata import normalize
@@ -153,6 +153,9 @@ class NodeAdviser:
             if first is second or (first.is_packet and second.is_packet):
                 session.poll()
                 yield relate_pair(vocabulary, first, second, states)
+        for member, packet in product(members, witnesses):
+            if packet.is_packet and member.variables[0] == "n" and not all(x.is_node for x in member.terms):
+                yield relate_pair(vocabulary, member, packet, states)
         for repeated in vocabulary.list_packets("repeated") if vocabulary.network == "pending" else ():
             yield analyse(vocabulary, evolve(repeated, name=f"repeated_{repeated.name}"), states).facts
 

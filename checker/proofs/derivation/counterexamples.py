@@ -261,13 +261,10 @@ def _shrink(obligation: _Obligation, before: Any, step: Taken, first: Any) -> tu
 
 
 def _explain(changed: Sequence[str], *, is_admitted: bool) -> str:
-    parts = " and ".join(dict.fromkeys(changed))
+    parts = ", or ".join(dict.fromkeys(changed))
     if is_admitted:
         return f"No simulated run has such a state. The lemmas say too little about {parts}"
-    return (
-        f"No simulated run has such a state. It follows from a mistake in {parts}, which the lemmas exclude only while "
-        "it lasts. What is missing is the protocol's own argument: a lemma that relates earlier steps to later ones"
-    )
+    return f"No simulated run has such a state. It arose from a change to {parts}, and no lemma rules out the consequences"
 
 
 def _report(

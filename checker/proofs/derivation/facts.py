@@ -77,9 +77,7 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
     needs = *name.needs, *vocabulary.has_role(node, role)
     fields = vocabulary.list_node_terms(name.text, node, role, f"{name.name}_", *needs)
     keys = [*subject.terms, *(x for x in own.terms if x.text == "n" and subject.owner)]
-    fields += vocabulary.look_up(
-        fields, [x for x in keys if x is not name and (is_specific or not x.is_node)]
-    )
+    fields += vocabulary.look_up(fields, [x for x in keys if is_specific or not x.is_node])
     table = table.mix(
         fields,
         [[(row[0], row[other], *row[2:]) for row in table.rows] for other in (2, 3)],
@@ -126,11 +124,13 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
 def relate_pair(vocabulary: Vocabulary, first: Subject, second: Subject, states: Sequence[Row]) -> Candidates:
     """Derive what two subjects with the same key have in common. A variant has the second from another row.
 
-    Packets of two classes that stay in the network for good are related only through their sender.
+    A packet that stays in the network for good is related only to the other packets and the members of its sender.
     """
     other, is_same = second.rename(), first is second
     has_sender = not is_same and vocabulary.network == "sent"
-    loop = f"{first.loop} {other.loop}" + (" if p.sender == q.sender" if has_sender else "")
+    loop = f"{first.loop} {other.loop}" + (
+        f" if {'p.sender' if first.is_packet else 'n'} == q.sender" if has_sender else ""
+    )
     table = Table(vocabulary, loop, f"{first.variables}, {other.variables}", states)
     rows, end = table.rows, -len(other.variables.split(","))
     table = table.mix(

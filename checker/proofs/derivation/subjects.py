@@ -118,7 +118,7 @@ class Vocabulary:
     def __init__(self, declaration: Declaration, program: Program, free: FreeConstants) -> None:
         self.scope, self.quantities, self.free = (
             Scope(declaration),
-            Quantities(evolve(program, properties=())),
+            Quantities(program),
             free,
         )
         self.quantities.relate_keys()
@@ -315,16 +315,18 @@ class Vocabulary:
         for role in self.roles:
             loop = " if ".join(["for n, s in w.nodes.items()", *self.has_role("s", role)])
             terms = Term("n", "itself", NODE), *self.list_node_terms("n", "s", role)
-            yield Subject(snake_case(role.cls.__name__), loop, "n, s", (*terms, *self._list_coverage(terms)))
+            yield Subject(
+                snake_case(role.cls.__name__), loop, "n, s", (*terms, *self._list_coverage(terms, "u != n"))
+            )
 
-    def _list_coverage(self, terms: Iterable[Term]) -> Iterator[Term]:
-        """Yield whether each set or dict of nodes has all peers of a role."""
+    def _list_coverage(self, terms: Iterable[Term], *conditions: str) -> Iterator[Term]:
+        """Yield whether each set or dict of nodes has all those of a role that meet the conditions."""
         for whole in (each for each in terms if getattr(key_type(each), "cls", None) is NodeId):
             for role in self.roles:
-                peers = " and ".join(["u != n", *self.has_role("w.nodes[u]", role)])
+                loop = " if ".join(["for u in w.nodes", *conditions, *self.has_role("w.nodes[u]", role)])
                 text, name = (
-                    f"{{}}all(u in {whole.text} for u in w.nodes if {peers})",
-                    f"{whole.name}_{{}}_peers",
+                    f"{{}}all(u in {whole.text} {loop})",
+                    f"{whole.name}_{{}}_nodes",
                 )
                 yield evolve(
                     make_test(text, name, ("", "not "), ("has", "lacks"), *whole.needs), is_incidental=True
@@ -337,6 +339,7 @@ class Vocabulary:
             loop = f"for p in w.{field} if isinstance(p.message, {self.refer_to(option.cls)})"
             ends = Term("p.sender", "sender", NODE), Term("p.to", "receiver", NODE)
             terms = *ends, *self.list_fields("p.message", option)
+            terms += tuple(self._list_coverage(terms))
             yield Subject(snake_case(option.cls.__name__), loop, "p", terms, is_packet=True)
 
     def list_records(self) -> Iterator[Subject]:

@@ -86,6 +86,8 @@ class _Matcher:
         values = ", ".join(format_guarded(x.text, x.needs) for x in self.slots)
         self._list_items = own.table.compile(f"{{({values or None},) {witness.loop}}}")
         self._match = cache(self._list_patterns)
+        self._undefined = defaultdict[int, int](int)
+        """The equations of each row whose term is undefined there. A lemma claims nothing about such a row."""
         self._found: list[tuple[set[int], int]] = []
 
     def _list_patterns(self, row: int) -> list[int]:
@@ -94,8 +96,12 @@ class _Matcher:
             value = equation.constant if equation.term is None else table.list_values(equation.term)[row]
             if value is not ...:
                 bits[equation.slot][value] |= 1 << index
+            else:
+                self._undefined[row] |= 1 << index
         items = self._list_items(*table.rows[row])
-        return _keep_largest(sum(map(dict.get, bits.values(), item, repeat(0))) for item in items)
+        return _keep_largest(
+            sum(map(dict.get, bits.values(), item, repeat(0)), self._undefined[row]) for item in items
+        )
 
     def has(self, row: int, pattern: int) -> bool:
         """True if a row has a witness with a pattern."""
@@ -108,12 +114,21 @@ class _Matcher:
             if not any(patterns := _keep_largest(a & b for a in patterns for b in self._match(row))):
                 return
         for pattern in patterns:
-            chosen = [self._equations[index] for index in _list_bits(pattern)]
+            chosen = [
+                self._equations[index]
+                for index in _list_bits(pattern)
+                if sum(not self._undefined[row] >> index & 1 for row in rows[:MAX_ROWS]) >= MIN_ROWS
+            ]
+            chosen.sort(key=lambda each: bool(each.term and each.term.needs))
             equations = list({x.slot: x for x in reversed(chosen)}.values())
             is_new = not any(not pattern & ~other and wider.issuperset(rows) for wider, other in self._found)
-            if is_new and (
-                subject.owner is None
-                or any(x.term and subject.is_mentioned_in(x.term.text) for x in equations)
+            if (
+                chosen
+                and is_new
+                and (
+                    subject.owner is None
+                    or any(x.term and subject.is_mentioned_in(x.term.text) for x in equations)
+                )
             ):
                 self._found.append((set(rows), pattern))
                 yield sum(1 << self._equations.index(x) for x in equations), equations

@@ -18,6 +18,8 @@ from checker.proofs.solvers.deadlines import SolverThread, Stopwatch
 from checker.proofs.solvers.solver import Status
 from checker.proofs.solvers.z3_library import Address, Z3Error, library
 
+_REASONS = {"canceled": "it has used up its steps", "(incomplete quantifiers)": "the lemmas led nowhere"}
+
 
 @frozen
 class FirstOrderAnswer:
@@ -96,6 +98,7 @@ class FirstOrderQuery:
                 core = frozenset(self._terms[term] for term in terms)
                 return FirstOrderAnswer("sat" if code > 0 else "unsat", seconds, core=core)
             message = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
+            message = _REASONS.get(message, message)
             return FirstOrderAnswer("unknown", seconds, reason or f"Z3 gave up: {message}")
         except Z3Error as error:
             self._is_reusable = False

@@ -212,3 +212,21 @@ def test_a_goal_falls_with_the_only_lemma_that_implies_it(tmp_path, monkeypatch,
     result = prove_any_size(find(str(tmp_path / "spec.py"))())
     assert result["at_most_one_fails"].verdict.evidence is Evidence.UNKNOWN
     assert "inferred lemma" in result["at_most_one_fails"].evidence
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "primary_backup",
+        "barrier",
+        "at_most_once",
+        "gcounter",
+        "presumed_abort",
+        "fencing",
+        "election",
+        "stop_and_wait",
+    ],
+)
+def test_a_first_draft_is_proved(name):
+    result = prove_any_size(find(str(PROTOCOLS.parent / "drafts" / f"{name}.py"))())
+    assert result.verdict.evidence is Evidence.PROVED_ANY

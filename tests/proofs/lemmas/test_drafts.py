@@ -39,7 +39,7 @@ def load(name, folder=None, *edit):
         ("projector", 's.topic.events[s.local_at(c1, "consumer.apply", "offset")]'),
         ("credit_flow", "+ self.window"),
         ("stock", "sum(1 for x in self.every(Order) if s.holds[x] == p1)"),
-        ("page_views", "m.message.value > s.nodes[n1].own"),
+        ("page_views", "w.nodes[p.sender].own >= p.message.value"),
         ("drain", 's.waits_at(x, "handler.step") or s.waits_at(x, "handler.step_2")'),
         ("election:Fix", "x == n1 or Packet(x, n1, Vote(t1)) in s.sent"),
     ],
