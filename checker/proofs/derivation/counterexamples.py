@@ -154,7 +154,7 @@ class CounterexampleFinder:
             obligation = _Obligation(sample.instance, name, hypotheses, self._lemmas)
             broken = (x for x in sample.steps if obligation.is_broken_by(*x) and obligation.admits(x[0]))
             if (step := sample.instance.declaration.guard.call(next, broken, None)) is not None:
-                return obligation, *step
+                return obligation, step[0], step[1]
         return None
 
     def find(self, name: str, hypotheses: Collection[str]) -> InductionFailure | None:
@@ -168,11 +168,9 @@ class CounterexampleFinder:
         for trial, (sample, obligation) in enumerate(cycle(zip(samples, obligations, strict=True))):
             if trial + sum(each.instance.steps for each in samples) > end or self._session.out_of_budget():
                 break
-            state, changed, call = (
-                random.choice(sample.states),
-                list[str](),
-                sample.instance.declaration.guard.call,
-            )
+
+            state, changed = random.choice(sample.states), list[str]()
+            call: Callable[..., Any] = sample.instance.declaration.guard.call
             for _ in range(random.choice((1, 1, 2, 3)) if trial > SINGLE_CHANGES else 1):
                 if changes := _list_changes(state, random.choice(sample.states), random):
                     what, change = random.choices(
@@ -225,14 +223,15 @@ def _replace_node(state: Any, name: Any, fields: Mapping[str, Any]) -> Any:
 
 def _list_sets(state: Any) -> Iterator[tuple[frozenset[Any], Callable[[frozenset[Any]], Any]]]:
     """Yield the sets of a state outside its nodes, each with a function that replaces it."""
+
+    def replace_history(field: str, value: Any) -> Any:
+        return _replace(state, "history", _replace(state.history, field, value))
+
     for field in (each for each in ("sent", "pending", "repeated", "replies") if hasattr(state, each)):
-        yield getattr(state, field), lambda value, field=field: _replace(state, field, value)  # type: ignore[misc]
+        yield getattr(state, field), partial(_replace, state, field)
     for field in record_fields(type(state.history)) or ():
         if isinstance(members := getattr(state.history, field), frozenset):
-            yield (
-                members,
-                lambda value, field=field: _replace(state, "history", _replace(state.history, field, value)),
-            )  # type: ignore[misc]
+            yield members, partial(replace_history, field)
 
 
 def _replace(record: Any, field: str, value: Any) -> Any:

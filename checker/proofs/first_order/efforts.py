@@ -51,9 +51,11 @@ FIRST = (
 )
 """The default schedule. The hardest claim in the library takes 200,000 to 750,000 steps, depending on the seed."""
 
+UNAIDED = (*FIRST, *(Effort("triggers", LAST, seed) for seed in range(2, 5)))
+"""The schedule for a spec's own lemmas before any are derived. If one is missing, the triggers soon run dry."""
+
 MORE = (
-    *FIRST,
-    *(Effort("triggers", LAST, seed) for seed in range(2, 5)),
+    *UNAIDED,
     *(Effort("integers", LATER, seed) for seed in range(2, 5)),
     Effort("integers", LAST, 5),
     *(Effort("relations", LATER, seed) for seed in range(6, 12)),

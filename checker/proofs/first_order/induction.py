@@ -28,7 +28,17 @@ from checker.engine.search.system import OutOfBudget
 from checker.lang.errors import InternalError
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
-from checker.proofs.first_order.efforts import FIRST, MORE, OPTIONAL, QUICK, SHORT, WHOLE, ClaimProof, Effort
+from checker.proofs.first_order.efforts import (
+    FIRST,
+    MORE,
+    OPTIONAL,
+    QUICK,
+    SHORT,
+    UNAIDED,
+    WHOLE,
+    ClaimProof,
+    Effort,
+)
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.integers import meaning
 from checker.proofs.first_order.logic import Formula, Junction, Quantified, Symbol, symbols
@@ -230,7 +240,7 @@ class InductionProver:
             yield self._current_efforts
             return
         is_unaided = not (adviser.is_draft or self._optional)  # the spec's own lemmas may well be enough
-        yield OPTIONAL if name in self._optional else FIRST if is_unaided else QUICK[:1]
+        yield OPTIONAL if name in self._optional else UNAIDED if is_unaided else QUICK[:1]
         with suppress(OutOfBudget):
             session.poll()
             if name in self._optional:

@@ -97,13 +97,13 @@ class Apply(metaclass=_Interned):
 Term = Variable | Apply
 
 
+@define(eq=False)
 class Formula(metaclass=_Interned):
     """Base class of formulas. `free` holds the free variables, and `height` is the quantifier nesting depth."""
 
-    __slots__ = ("free", "height", "negation")
-    free: frozenset[Variable]
-    height: int
-    negation: Formula | None
+    free: frozenset[Variable] = field(init=False, repr=False)
+    height: int = field(init=False, repr=False)
+    negation: Formula | None = field(init=False, repr=False)
 
 
 @define(eq=False)
