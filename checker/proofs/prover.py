@@ -199,14 +199,12 @@ class Prover:
                     limits.enter_context(self.session.time_share(ADVICE_SHARE))
                     limits.enter_context(self.session.time_limit(ADVICE_S, "induction for one size"))
                 self._induction(1, self.attempt.lemmas.found, explains=True)
-                # What is undecided here is still worth trying for any size.
-                undecided = () if self.attempt.failures else self.attempt.why_not.values()
-                if (
-                    self.plan.is_advisory
-                    and self.missing
-                    and (reason := self.session.out_of_budget() or next(iter(undecided), ""))
-                ):
-                    raise TooLarge(reason)
+                reason = self.session.out_of_budget()
+                if self.plan.is_advisory and self.missing and (reason or not self.attempt.failures):
+                    # What is undecided here is still worth trying for any size.
+                    raise TooLarge(
+                        reason or next(iter(self.attempt.why_not.values()), "one size is undecided")
+                    )
         except TooLarge:
             self.attempt.is_too_large = not self.session.out_of_budget()
             raise

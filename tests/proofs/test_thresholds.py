@@ -111,6 +111,7 @@ PROCESSES = {
     ),
     "dead_constant": ("", "x = 'a' + 1"),
     "deferred_constant": ("", "x = 1 // self.claimed\nif s.out == 5:\n    s.out = x"),
+    "deferred_shift": ("", "x = 1 << self.claimed - 1\nif s.out == 5:\n    s.out = x"),
     "constant_power": ("", "await asyncio.sleep(0 ** -1)"),
     "delay_keyword": ("", "await asyncio.sleep(seconds=1)"),
     "dead_negation": ("", "x = -s.arrived"),

@@ -253,12 +253,16 @@ class _Checks:
         """Yield statements that raise if an operator is undefined for these numbers."""
         division = ["raise ZeroDivisionError('division by zero')"]
         match operator:
-            case ast.Div() | ast.FloorDiv() if self._varies(right) or getattr(right, "value", None) == 0:
+            case ast.Div() | ast.FloorDiv() if (
+                self._varies(right) or self._is_given(right) or getattr(right, "value", None) == 0
+            ):
                 yield from self._under("if {} == 0", right, division)
-            case ast.Pow() if self._may_shrink(right):
+            case ast.Pow() if self._may_shrink(right) or (self._is_given(right) and self._can_evaluate(left)):
                 if not (isinstance(left, ast.Constant) and left.value):
                     yield from self._under("if {} == 0", left, self._under("if {} < 0", right, division))
-            case ast.LShift() | ast.RShift() if self._varies(right) and self._may_shrink(right):
+            case ast.LShift() | ast.RShift() if self._is_given(right) or (
+                self._varies(right) and self._may_shrink(right)
+            ):
                 yield from self._under("if {} < 0", right, ["raise ValueError('negative shift count')"])
 
     def _operand(self, node: ast.expr) -> Iterator[str]:
@@ -383,6 +387,10 @@ class _Checks:
     def _varies(self, node: ast.expr) -> bool:
         names = names_in(ast.unparse(node))
         return any(name in ("s", UNKNOWN) or name not in self.b.globals for name in names)
+
+    def _is_given(self, node: ast.expr) -> bool:
+        """True for an expression of named constants that a step can test. A small instance may never get to use it."""
+        return not isinstance(node, ast.Constant) and not self._varies(node) and self._can_evaluate(node)
 
     def _may_be_text(self, node: ast.expr) -> bool:
         is_number = isinstance(node, ast.BinOp) and not isinstance(node.op, ast.Add | ast.Mod)

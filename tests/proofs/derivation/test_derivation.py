@@ -34,7 +34,7 @@ def prove_any_size(model, **options):
         ("Election", "2 * len({u for u in w.nodes if u =="),
         ("Lock", "for p in w.pending if isinstance(p.message, Granted)"),
         ("Broadcast", ".log[p.message.index] == p.message.value"),
-        ("Gossip", "s.values[k]"),
+        ("Gossip", "for k, v in s.v"),
     ],
     ids=["a quorum", "pending messages", "positions of a list", "keys of a dict"],
 )
