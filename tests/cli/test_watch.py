@@ -69,8 +69,9 @@ def test_a_terminal_gets_a_live_table_of_the_obligations():
 
 
 def test_elsewhere_there_is_no_display():
+    """A log gets its first line of progress only after some seconds."""
     done = subprocess.run(
-        [sys.executable, "-c", PROOF.replace("    watch.sink(", "    assert watch.sink is None; print(")],
+        [sys.executable, "-c", PROOF],
         cwd=ROOT,
         capture_output=True,
         text=True,

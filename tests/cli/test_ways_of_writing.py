@@ -173,10 +173,8 @@ def test_liveness(way):
 @pytest.mark.parametrize("option", ["", "--any-size"])
 def test_proofs(way, option):
     command = f"{option} --no-deadlock --property nothing_is_forgotten"
-    assert (
-        f"proved for {'any' if option else 'this'} size"
-        in run(f"prove auction.py {command}").splitlines()[-1]
-    )
+    size = "any" if option or "Bidder" in WAYS[way] else "this"  # node classes try any size first
+    assert f"proved for {size} size" in run(f"prove auction.py {command}").splitlines()[-1]
     edit(*FORGETS)
     run(f"prove changed.py {command}", 1)
 
