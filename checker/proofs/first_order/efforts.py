@@ -51,7 +51,7 @@ FIRST = (
 )
 """The default schedule. The hardest claim in the library takes 200,000 to 750,000 steps, depending on the seed."""
 
-UNAIDED = (*FIRST, *(Effort("triggers", LAST, seed) for seed in range(2, 5)))
+UNAIDED = (*FIRST, Effort("triggers", 5 * LAST, 2), *(Effort("triggers", LAST, seed) for seed in range(3, 5)))
 """The schedule for a spec's own lemmas before any are derived. If one is missing, the triggers soon run dry."""
 
 MORE = (
