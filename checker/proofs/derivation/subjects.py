@@ -314,10 +314,18 @@ class Vocabulary:
         """Yield a subject for the nodes of each role."""
         for role in self.roles:
             loop = " if ".join(["for n, s in w.nodes.items()", *self.has_role("s", role)])
-            terms = Term("n", "itself", NODE), *self.list_node_terms("n", "s", role)
+            terms = Term("n", "itself", NODE), *self.list_node_terms("n", "s", role), *self._list_counters()
             yield Subject(
                 snake_case(role.cls.__name__), loop, "n, s", (*terms, *self._list_coverage(terms, "u != n"))
             )
+
+    def _list_counters(self) -> Iterator[Term]:
+        """Yield tests of the numbers of requests and crashes, if the proof keeps a limit on them."""
+        for name in ("requests", "crashes"):
+            for count in range(1, self._state[name].high + 1):
+                yield make_test(
+                    f"w.{name} {{}} {count}", f"{{}}_{count}_{name}", (">=", "<"), ("after", "before")
+                )
 
     def _list_coverage(self, terms: Iterable[Term], *conditions: str) -> Iterator[Term]:
         """Yield whether each set or dict of nodes has all those of a role that meet the conditions."""
