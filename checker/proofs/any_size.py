@@ -9,6 +9,9 @@ advises: if its circuit is too large, everything is attempted.
 counterexample found there is the result. Otherwise the verdict is `unknown`, with the sizes for which the property holds.
 4. The proved properties are cross-checked by searching two larger instances (`checker.proofs.cross_check`).
 
+Node classes skip the lemma search and the finite-instance prover. Their lemmas are derived when the first-order proof
+needs them (`checker.proofs.derivation`), and the prover of clusters searches for a violation if it fails.
+
 Only an "unsat" answer in step 2 yields the verdict `proved for any size`.
 """
 
@@ -498,7 +501,7 @@ class _AnySize:
     def _inferred(self) -> set[str]:
         return {
             *(lemma.name for lemma in self.attempt.lemmas.found),
-            *(self.adviser.lemmas if self.adviser else ()),
+            *(self.adviser.ranks if self.adviser else ()),
         }
 
     def _why_not(self, prop: PropertyResult, induction: InductionResult) -> str:
@@ -580,7 +583,7 @@ class _AnySize:
         assert self.small.proof is not None
         if (adviser := self.adviser) is None:
             return [item for item in self.small.proof.found if item.name in induction.invariant]
-        return [adviser.format_lemma(name) for name in induction.invariant if name in adviser.lemmas]
+        return [adviser.format_lemma(name) for name in induction.invariant if name in adviser.ranks]
 
     def _build_result(self, results: tuple[PropertyResult, ...], induction: InductionResult) -> Result:
         assert self.small.proof is not None

@@ -11,10 +11,9 @@ from random import Random
 from typing import Any
 from unicodedata import normalize
 
-from attrs import evolve
+from attrs import evolve, frozen
 
 from checker.compiler.compile_model import ModelCompiler
-from checker.engine.search.behaviour import gc_paused
 from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import Declaration, Property
 from checker.lang import source
@@ -32,8 +31,9 @@ from checker.proofs.first_order.claims import BOUNDS, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import WHOLE
 from checker.proofs.first_order.errors import Unsupported
-from checker.proofs.first_order.induction import alternation_depth
 from checker.proofs.first_order.query_scheduler import prove_each
+from checker.proofs.first_order.relevance import Rank, alternation_depth
+from checker.proofs.first_order.triggers import has_blind_trigger
 from checker.proofs.lemmas.formatting import format_method
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED, FoundLemma, InductionFailure
@@ -54,6 +54,15 @@ class GoalViolated(Exception):
         self.name, self.instance = name, instance
 
 
+@frozen
+class _Lemma:
+    """A lemma that the prover has. Its `group` can supply a replacement."""
+
+    clause: Clause
+    function: Callable[..., Any]
+    group: Candidates | Alternatives | None
+
+
 class NodeAdviser:
     """Implements `Adviser` for the abstraction of a model of node classes. It adds its lemmas to the claims."""
 
@@ -62,14 +71,11 @@ class NodeAdviser:
     ) -> None:
         self._declaration, self._claims, self._goals, self._session = declaration, claims, goals, session
         self._free = claims.model.machine.free
-        self.lemmas: dict[str, Clause] = {}
-        """Every lemma that was handed to the prover."""
         self.is_draft = not has_own_lemmas(declaration)
-        self.ranks: dict[str, int] = {}
-        self._replacements: set[str] = set()
+        self.ranks: dict[str, Rank] = {}
         self.failures: dict[str, InductionFailure] = {}
-        self._functions: dict[str, Callable[..., Any]] = {}
-        self._groups: dict[str, Candidates | Alternatives] = {}
+        self._lemmas: dict[str, _Lemma] = {}
+        self._texts: set[str] = set()
         self._rejected: set[Clause] = set()
         self._has_lists = any(
             isinstance(part, SeqType) and part.text != "nodes" for part in all_parts(declaration.state)
@@ -89,42 +95,40 @@ class NodeAdviser:
     def _compiler(self) -> ModelCompiler:
         return ModelCompiler(self._declaration)
 
-    @cached_property
-    def _finder(self) -> CounterexampleFinder:
-        return CounterexampleFinder(self._samples, self._functions, self._session)
+    def _create_finder(self) -> CounterexampleFinder:
+        functions = {name: lemma.function for name, lemma in self._lemmas.items()}
+        return CounterexampleFinder(self._samples, functions, self._session)
 
     def derive(self) -> Sequence[str]:
         """See `Adviser`. Raises GoalViolated."""
         if self._stages == 0 or not self._samples:
             return ()
         self._stages -= 1
-        for goal in () if self.lemmas else self._goals:
-            if (instance := self._finder.find_violation(goal)) is not None:
-                raise GoalViolated(goal, instance)
-        if not self.lemmas:
+        if not self._lemmas:
+            for goal in self._goals:
+                if (instance := self._create_finder().find_violation(goal)) is not None:
+                    raise GoalViolated(goal, instance)
             self._vocabulary.decreasing.update(self._list_decreasing())
         self._vocabulary.has_positions = self._has_lists and self._stages == 0
-        with gc_paused():
-            return [name for group in self._list_groups() for name in self._add(group)]
+        return [name for group in self._list_groups() for name in self._add(group)]
 
     def replace(self, name: str) -> Sequence[str]:
         """See `Adviser`. If a replacement fails too, the fact is probably true, but needs the protocol's own argument."""
-        self._rejected.add(self.lemmas[name])
-        names = [] if name in self._replacements else self._add(self._groups[name])
-        self._replacements.update(names)
-        return names
+        lemma = self._lemmas[name]
+        self._rejected.add(lemma.clause)
+        return [] if lemma.group is None else [*self._add(lemma.group, is_replacement=True)]
 
     def refute(self, name: str, hypotheses: Collection[str]) -> bool:
         """See `Adviser`."""
-        trusted = [each for each in hypotheses if self.ranks.get(each, 0) < 2]
-        if name not in self.failures and (failure := self._finder.find(name, trusted)) is not None:
+        trusted = [each for each in hypotheses if self.ranks.get(each) is not Rank.DOUBTFUL]
+        if name not in self.failures and (failure := self._create_finder().find(name, trusted)) is not None:
             self.failures[name] = failure
             self._session.announce(failure)
         return name in self.failures
 
     def format_lemma(self, name: str) -> FoundLemma:
         """Return a lemma as a method that a spec can have."""
-        vocabulary, text = self._vocabulary, self.lemmas[name].text
+        vocabulary, text = self._vocabulary, self._lemmas[name].clause.text
         classes = vocabulary.classes.keys() & re.findall(r"(?<![\w.\"])\w+", text)
         if not classes <= vocabulary.imports.keys():
             return FoundLemma(name, "", text)
@@ -159,20 +163,18 @@ class NodeAdviser:
         for repeated in vocabulary.list_packets("repeated") if vocabulary.network == "pending" else ():
             yield analyse(vocabulary, evolve(repeated, name=f"repeated_{repeated.name}"), states).facts
 
-    def _add(self, group: Candidates | Alternatives) -> list[str]:
-        """Compile the lemmas of a group that the prover does not have yet, and return their names."""
-        known, names = {clause.text for clause in self.lemmas.values()}, []
-        for clause in (each for each in group.choose(self._rejected) if each.text not in known):
-            name = self._choose_name(clause)
+    def _add(self, group: Candidates | Alternatives, *, is_replacement: bool = False) -> Iterator[str]:
+        """Compile the lemmas of a group that the prover does not have yet, and yield their names."""
+        for clause in (each for each in group.choose(self._rejected) if each.text not in self._texts):
+            self._texts.add(clause.text)
+            name = self._choose_name(clause.name)
             if (function := self._compile(name, "lemma", "w", clause.text)) is not None:
-                self.lemmas[name], self._functions[name], self._groups[name] = clause, function, group
+                self._lemmas[name] = _Lemma(clause, function, None if is_replacement else group)
+                formula = self._claims.hypothesis(name)
                 # A fact such as "a candidate's set of votes is not empty" gives each node a new one, without end.
-                is_endless = (
-                    isinstance(group, Candidates) and alternation_depth(self._claims.hypothesis(name)) > 0
-                )
-                self.ranks[name] = 2 if is_endless else clause.rank
-                names.append(name)
-        return names
+                is_endless = isinstance(group, Candidates) and alternation_depth(formula) > 0
+                self.ranks[name] = Rank.DOUBTFUL if is_endless or has_blind_trigger(formula) else clause.rank
+                yield name
 
     def _compile(self, name: str, kind: Any, states: str, expression: str) -> Callable[..., Any] | None:
         """Add a predicate to the claims, and return it as a function. Return None if it has no encoding."""
@@ -197,7 +199,7 @@ class NodeAdviser:
         for role, node in zip(vocabulary.roles, vocabulary.list_nodes(), strict=True):
             for term in (each for each in node.terms if vocabulary.is_ordered(each) and not each.needs):
                 later = rename(term.text, {"s": "after.nodes[n]"})
-                name = self._choose_name(Clause(f"{node.name}_{term.name}_grows", ""))
+                name = self._choose_name(f"{node.name}_{term.name}_grows")
                 is_compiled = self._compile(
                     name, "step", "w, after", f"all({term.text} <= {later} {node.loop})"
                 )
@@ -212,8 +214,9 @@ class NodeAdviser:
                         continue
                 yield role.cls, term.text
 
-    def _choose_name(self, clause: Clause) -> str:
-        stem = normalize("NFKC", re.sub(r"[\W_]+", "_", clause.name).strip("_"))  # as Python does
+    def _choose_name(self, words: str) -> str:
+        stem = normalize("NFKC", re.sub(r"[\W_]+", "_", words).strip("_"))  # as Python does
+        claims, cls = self._claims, self._vocabulary.scope.cls
+        taken = claims.predicates, claims.refinements, (WELL_DEFINED, DEADLOCK, BOUNDS)
         names = (stem if number == 1 else f"{stem}_{number}" for number in count(1))
-        taken = {*self._claims.predicates, *self._claims.refinements, *dir(self._vocabulary.scope.cls)}
-        return next(name for name in names if name not in {*taken, WELL_DEFINED, DEADLOCK, BOUNDS})
+        return next(x for x in names if not hasattr(cls, x) and all(x not in each for each in taken))

@@ -1,8 +1,9 @@
 """Finds a counterexample to induction without a solver, whose models of quantified formulas are rarely small.
 
 It takes a sampled state, changes a few of its parts to values from other samples, and runs on. If a step then breaks the
-conjunct, from a state in which all hypotheses hold, that is a counterexample, and the changed parts are those about
-which the lemmas say too little. CPython evaluates all of it, so what is reported is real. The search may miss one.
+conjunct, from a state in which the hypotheses hold, that is a counterexample, and the changed parts are those about
+which the lemmas say too little. The hypotheses are the spec's own lemmas, and the derived ones that are not doubtful and
+that this run has not broken. CPython evaluates all of it, so what is reported is real. The search may miss one.
 """
 
 from __future__ import annotations

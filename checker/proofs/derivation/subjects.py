@@ -22,6 +22,9 @@ from checker.proofs.lemmas.translation import bound_of
 
 BOOL, NODE, LENGTH = ty.BoolType(), ty.SortType(NodeId, 1), ty.IntType(0, None)
 
+MAX_COUNT = 3
+"""Lemmas tell this many requests or crashes apart. A protocol that depends on their number allows very few."""
+
 
 @frozen(eq=False)
 class Term:
@@ -322,7 +325,7 @@ class Vocabulary:
     def _list_counters(self) -> Iterator[Term]:
         """Yield tests of the numbers of requests and crashes, if the proof keeps a limit on them."""
         for name in ("requests", "crashes"):
-            for count in range(1, self._state[name].high + 1):
+            for count in range(1, min(self._state[name].high, MAX_COUNT) + 1):
                 yield make_test(
                     f"w.{name} {{}} {count}", f"{{}}_{count}_{name}", (">=", "<"), ("after", "before")
                 )

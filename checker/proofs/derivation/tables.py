@@ -25,6 +25,7 @@ from attrs import evolve, field, frozen
 from checker.lang import types as ty
 from checker.lang.plain import is_guessed
 from checker.proofs.derivation.subjects import Term, Vocabulary, snake_case
+from checker.proofs.first_order.relevance import Rank
 
 MAX_ROWS, ROWS_PER_STATE, VARIANTS = 3000, 2, 12
 
@@ -71,11 +72,11 @@ Guard = tuple[Atom, ...]
 
 @frozen
 class Clause:
-    """A lemma, as a name and an expression. `Adviser.ranks` explains its `rank`."""
+    """A lemma, as a name and an expression."""
 
     name: str
     text: str
-    rank: int = field(default=0, eq=False)
+    rank: Rank = field(default=Rank.PLAIN, eq=False)
 
 
 def state_clause(name: str, loop: str, guard: Guard, conclusion: str, needs: Iterable[str]) -> Clause:
@@ -110,7 +111,7 @@ class Candidates:
                     failed.add(atom)
                 elif atom not in failed or has_epoch(guard):
                     covered |= excluded
-                    yield evolve(clause, rank=2 if self.is_doubtful(guard, atom) else 0)
+                    yield evolve(clause, rank=Rank.DOUBTFUL if self.is_doubtful(guard, atom) else Rank.PLAIN)
 
 
 def has_epoch(guard: Guard) -> bool:

@@ -29,6 +29,7 @@ from checker.proofs.derivation.tables import (
     format_test,
     state_clause,
 )
+from checker.proofs.first_order.relevance import Rank
 
 MAX_ROWS = 300
 """Maximum number of rows on which a pattern is tested."""
@@ -54,7 +55,7 @@ class Alternatives:
     """Clauses, the strongest first, each with a function that tests it on the samples."""
 
     clauses: Sequence[tuple[Clause, Callable[[], bool]]]
-    rank: int = 1
+    rank: Rank = Rank.CREATES_TERMS
 
     def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
         """Yield the first that holds, and that the prover has not rejected."""
@@ -197,12 +198,14 @@ def find_witnesses(own: Analysis, witnesses: Sequence[Subject], smallest: int) -
                 for voter in voters:
                     if voter.text != "p.to":
                         yield evolve(
-                            state(guard, rows, equations, matcher.list_quorums(voter, equations)), rank=0
+                            state(guard, rows, equations, matcher.list_quorums(voter, equations)),
+                            rank=Rank.PLAIN,
                         )
                     elif subject.variables[0] == "n":  # the broadcast of a single node sends nothing
                         some += matcher.list_quorums(voter, equations)
                 is_loose = bool(voters) and len(_list_data(equations)) < 2
-                yield evolve(state(guard, rows, equations, some), rank=2 if is_loose else 1)
+                rank = Rank.DOUBTFUL if is_loose else Rank.CREATES_TERMS
+                yield evolve(state(guard, rows, equations, some), rank=rank)
                 if guard and _is_own(equations):
                     partial_patterns[matcher][pattern] = equations
     everything = range(len(table.rows))

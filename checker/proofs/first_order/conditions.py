@@ -62,8 +62,10 @@ class Condition:
         assumed, others = self._formulas(signature, encoding)
         if not assumed and not others:
             return ""
-        names = signature.names.setdefault(encoding, _create_names(encoding))
-        return format_smtlib(dict(zip(self.assumed, assumed, strict=True)), others, names=names)
+        if encoding not in signature.names:
+            signature.names[encoding] = _create_names(encoding)
+        named = dict(zip(self.assumed, assumed, strict=True))
+        return format_smtlib(named, others, names=signature.names[encoding])
 
     def evidence(self, signature: Signature, encoding: Encoding, comments: Sequence[str]) -> str:
         """Return the query as a standalone SMT-LIB 2 file, with the assumptions asserted directly."""
@@ -80,7 +82,7 @@ class Condition:
         count = len(self.assumed)
         assumed, others = formulas[:count], formulas[count:]
         shared = frozenset().union(*(assumption.free for assumption in assumed))
-        formulas = [*assumed, *simplify(others, shared)] if formulas else []
+        formulas = [*assumed, *_simplify(tuple(others), shared)] if formulas else []
         formulas = instantiate_definitions(signature, formulas)
         formulas += signature.axioms(formulas, has_arithmetic=encoding in EXACT)
         if encoding == "triggers":
@@ -96,6 +98,10 @@ class Condition:
         kept = {name: formula for name, formula in self.assumed.items() if name in names}
         unused = [formula for name, formula in self.assumed.items() if name not in names]
         return Condition(self.claim, kept, self.background, (*self.unused, *unused))
+
+
+_simplify = lru_cache(100)(simplify)
+"""All queries about a claim share its Skolem constants, and so everything that is cached for its formulas."""
 
 
 def _create_names(encoding: Encoding) -> Names:

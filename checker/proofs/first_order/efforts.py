@@ -49,7 +49,7 @@ FIRST = (
     Effort("relations", LATER, 2),
     Effort("relations", LATER, 3),
 )
-"""The default schedule. The hardest claim in the library takes 200,000 to 750,000 steps, depending on the seed."""
+"""The default schedule. Most claims in the library take under a million steps, and the hardest of Raft about four."""
 
 UNAIDED = (*FIRST, Effort("triggers", 5 * LAST, 2), *(Effort("triggers", LAST, seed) for seed in range(3, 5)))
 """The schedule for a spec's own lemmas before any are derived. If one is missing, the triggers soon run dry."""

@@ -2,14 +2,17 @@
 
 The search starts with all conjuncts. A conjunct with an unproved claim is dropped, and the proofs that
 depended on it are redone. An unproved claim is not necessarily false: counterexamples come only from the
-fixed-size prover.
+fixed-size prover, or from an `Adviser`.
+
+When a conjunct of the spec fails, the adviser may add further ones, such as the lemmas derived for node classes. Such an
+*optional* conjunct is checked only once a proof assumes it, and then like any other.
 
 These measures keep the queries small:
 
 - A property that the others imply in every state is *derived*. It needs no consecution proof, and is not used
   as an induction hypothesis.
 - A claim about a step property may assume the invariant in both states.
-- Hypotheses with quantifier alternation are added only if the simpler ones are not enough.
+- Hypotheses are added in tiers (`relevance`), and a claim is split into cases only after it has failed.
 - The unsat core of the same claim at a fixed size is tried first, or else those of the conjunct's earlier claims.
 """
 
@@ -17,12 +20,12 @@ from __future__ import annotations
 
 from collections.abc import Collection, Container, Generator, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import closing, suppress
-from functools import cache, lru_cache, partial
-from math import inf
+from functools import cache, partial
 from typing import Protocol
 
 from attrs import define, field
 
+from checker.engine.search.behaviour import gc_paused
 from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import OutOfBudget
 from checker.lang.errors import InternalError
@@ -40,16 +43,13 @@ from checker.proofs.first_order.efforts import (
     Effort,
 )
 from checker.proofs.first_order.errors import Unsupported
-from checker.proofs.first_order.integers import meaning
-from checker.proofs.first_order.logic import Formula, Junction, Quantified, Symbol, symbols
+from checker.proofs.first_order.logic import Formula
 from checker.proofs.first_order.polling import polling
 from checker.proofs.first_order.query_scheduler import prove_each
+from checker.proofs.first_order.relevance import Rank, select_by_depth, select_related
 from checker.proofs.session import Session
 from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import Obligation
-
-MAX_FOREIGN = ((0, 0, -1), (inf, 1, -1), (inf, inf, -1))
-"""For each attempt and each rank, how many symbols a derived lemma may have that the claim lacks."""
 
 ClaimKey = tuple[str, str]
 """A (conjunct, action) pair."""
@@ -92,8 +92,8 @@ class Adviser(Protocol):
     """A source of further conjuncts, which it adds to the claims. They are proved like any other, or dropped."""
 
     @property
-    def ranks(self) -> Mapping[str, int]:
-        """Its conjuncts: with 0 those that a solver handles well, with 1 those that make new terms, and with 2 the rest."""
+    def ranks(self) -> Mapping[str, Rank]:
+        """Its conjuncts so far. The mapping is updated in place."""
 
     @property
     def is_draft(self) -> bool:
@@ -130,11 +130,11 @@ class InductionProver:
         self.guesses = guesses or {}
         """For each (conjunct, action) pair, a set of hypotheses that is likely to suffice."""
         self._adviser = adviser
-        self._optional: Collection[str] = () if adviser is None else adviser.ranks
+        self._optional: Mapping[str, Rank] = {} if adviser is None else adviser.ranks
         self._needed: set[str] = set()
         """The optional conjuncts that some proof has assumed."""
         self._current_efforts = efforts[0]
-        self._claims_for = cache(self._encode_claims)
+        self._encode_claims = cache(lambda name, action: list(self._claims(name, action)))
         self._cases: dict[Claim, list[Claim]] = {}
         """The cases of each claim that was too hard as a whole."""
         self._proofs: dict[Claim, ClaimProof] = {}
@@ -154,8 +154,9 @@ class InductionProver:
             self._current_efforts = efforts
             optional = [name for name in result.invariant if name in self._optional]
             result = InductionResult([*names, *optional], result.derived, proved=result.proved)
-            while self._run_round(result, goals or names):
-                pass
+            with gc_paused():  # the formulas are kept anyway, and there are millions of them
+                while self._run_round(result, goals or names):
+                    pass
             is_refuted = self._adviser is not None and bool(self._adviser.failures)
             if set(goals) <= set(result.invariant) or is_refuted or self.session.out_of_budget():
                 break
@@ -343,7 +344,7 @@ class InductionProver:
             if is_whole and not self._optional:
                 conditions = (each[:1] + each[1:][-1:] for each in conditions)
             with closing(self._prove_each(conditions, WHOLE if is_whole else efforts)) as answers:
-                yield from zip(unproved, answers, strict=False)
+                yield from zip(unproved, answers, strict=True)
 
         for claim, answer in prove(claims, is_whole=True):
             if isinstance(answer, ClaimProof):
@@ -376,11 +377,11 @@ class InductionProver:
         result.undecided[name] = f"{self.session.title(action) or 'the initial states'}: {reason}"
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
-    def _encode_claims(self, name: str, action: str) -> tuple[list[Claim], str]:
+    def _claims_for(self, name: str, action: str) -> tuple[list[Claim], str]:
         """Return the claims for one conjunct and action, and an error message if they cannot be encoded."""
         try:
             with polling(self.session.out_of_budget):
-                return list(self._claims(name, action)), ""
+                return self._encode_claims(name, action), ""
         except OutOfBudget as spent:
             return [], spent.reason
         except Unsupported as error:
@@ -428,31 +429,15 @@ class InductionProver:
         if uses_derived:  # derived properties are the most concise hypotheses
             hypotheses = {name: formula for name, formula in assumed.items() if name in result.derived}
             conditions = [Condition(claim, hypotheses, boundary)]
-        own = {name: formula for name, formula in assumed.items() if name not in self._optional}
-        depths = sorted({0, *map(alternation_depth, own.values())})
-        tiers = [{name: x for name, x in own.items() if alternation_depth(x) <= depth} for depth in depths]
-        if self._adviser is not None and len(own) < len(assumed):
-            tiers = [*self._select_related(assumed, claim), assumed]
+        if assumed.keys().isdisjoint(self._optional):
+            tiers = select_by_depth(assumed)
+        else:
+            ranks = {name: rank for name, rank in self._optional.items() if name not in self._needed}
+            tiers = select_related(assumed, claim.violation, ranks)
         for hypotheses in tiers:
             if not conditions or hypotheses != conditions[-1].assumed:
                 conditions.append(Condition(claim, hypotheses, boundary))
         return conditions
-
-    def _select_related(self, assumed: Mapping[str, Formula], claim: Claim) -> Iterator[dict[str, Formula]]:
-        """Yield growing subsets of the hypotheses, because hundreds of derived lemmas swamp the solver."""
-        assert self._adviser is not None
-        known, ranks = _state_symbols(claim.violation), self._adviser.ranks
-        foreign = {
-            name: len(_state_symbols(assumed[name]) - known)
-            for name in assumed
-            if name in ranks and name not in self._needed
-        }
-        for limits in MAX_FOREIGN:
-            yield {
-                name: x
-                for name, x in assumed.items()
-                if name not in foreign or foreign[name] <= limits[ranks[name]]
-            }
 
     def find_disabled_actions(self, result: InductionResult) -> tuple[str, ...]:
         """Return the actions that a brief attempt shows to be disabled in every state of the invariant."""
@@ -481,18 +466,3 @@ class InductionProver:
                 return any(isinstance(answer, str) for answer in answers)
 
         result.bounds = tuple(text for text, claims in groups.items() if may_fail(claims))
-
-
-@lru_cache(1000)
-def _state_symbols(formula: Formula) -> frozenset[Symbol]:
-    return frozenset(symbol for symbol in symbols([formula]) if not meaning(symbol))
-
-
-@lru_cache(1000)
-def alternation_depth(formula: Formula, universal: bool = True) -> int:
-    """Return the number of quantifier alternations in a formula. Each one makes it harder for a solver to use."""
-    if isinstance(formula, Junction):
-        return max((alternation_depth(part, universal) for part in formula.parts), default=0)
-    if isinstance(formula, Quantified):
-        return (formula.every != universal) + alternation_depth(formula.body, formula.every)
-    return 0

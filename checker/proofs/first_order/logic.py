@@ -69,11 +69,10 @@ class Variable(metaclass=_Interned):
 
     name: str
     sort: Sort
+    free: frozenset[Variable] = field(init=False, repr=False)
 
-    @property
-    def free(self) -> frozenset[Variable]:
-        """The free variables of the term: just this variable."""
-        return frozenset((self,))
+    def __attrs_post_init__(self) -> None:
+        self.free = frozenset((self,))
 
 
 @define(eq=False)
@@ -351,6 +350,7 @@ def substitute(formula: Formula, values: Mapping[Variable, Term]) -> Formula:
     raise TypeError(formula)
 
 
+@lru_cache(100_000)  # otherwise each enclosing quantifier would repeat the work for those inside it
 def _requantify(formula: Quantified, body: Formula) -> Formula:
     """Rebuild a quantifier around a new body, simplifying it again."""
     if body == formula.body:

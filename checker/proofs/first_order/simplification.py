@@ -106,6 +106,9 @@ def _is_implied(formula: Formula, atoms: frozenset[Formula]) -> bool:
         combine = all if formula.every else any
         return combine(_is_implied(part, atoms) for part in formula.parts)
     if isinstance(formula, Quantified) and not formula.every:
+        relations = {(atom.symbol, atom.positive) for atom in atoms if isinstance(atom, Atom)}
+        if any(isinstance(x, Atom) and (x.symbol, x.positive) not in relations for x in parts(formula.body)):
+            return False  # no need to open the quantifier, which is slow
         variables, body = open_quantifier(formula)
         wanted = [conjunct for conjunct in parts(body) if isinstance(conjunct, Atom)]
         return len(wanted) <= MAX_MATCHED and any(

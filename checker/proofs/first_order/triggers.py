@@ -38,12 +38,12 @@ CACHE_SIZE = 20_000
 Trigger = tuple[Apply, ...]
 """Terms that together contain all variables of a quantifier. The symbol of a term may be a relation."""
 
-_WITNESS = "witness"
+_WITNESS, _KNOWN = "witness", "known"
 
 
 def is_known(term: Term) -> Atom:
     """Return an atom that is true of everything. It is asserted of ground terms and witnesses, as a last-resort trigger."""
-    return Atom(Symbol("known", (term.sort,), None), (term,))
+    return Atom(Symbol(_KNOWN, (term.sort,), None), (term,))
 
 
 @lru_cache(CACHE_SIZE)
@@ -94,6 +94,16 @@ def triggers_of(formula: Quantified) -> list[Trigger]:
     # A step may read `table[key]` without testing that the key is there, so that test alone would be a poor trigger.
     chosen = tuple(x for x in premises(formula.body) if x in candidates and ".is." not in x.symbol.name)
     return list(islice(_complete(chosen, formula.variables, candidates), MAX_TRIGGERS))
+
+
+def has_blind_trigger(formula: Formula) -> bool:
+    """True if a variable of some universal quantifier occurs in no term that can be matched, and so takes every value."""
+    if isinstance(formula, Junction):
+        return any(map(has_blind_trigger, formula.parts))
+    if not isinstance(formula, Quantified):
+        return False
+    terms = (term for trigger in triggers_of(formula) for term in trigger) if formula.every else ()
+    return any(term.symbol.name == _KNOWN for term in terms) or has_blind_trigger(formula.body)
 
 
 @lru_cache(CACHE_SIZE)

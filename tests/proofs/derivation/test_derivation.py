@@ -10,6 +10,7 @@ from checker.proofs.clusters import prover
 from checker.proofs.derivation import adviser, counterexamples
 from checker.proofs.derivation.tables import Clause
 from checker.proofs.derivation.witnesses import Alternatives
+from checker.proofs.first_order.relevance import Rank
 from checker.proofs.lemmas.saving import save_lemmas
 from checker.result.result import Evidence
 
@@ -87,7 +88,7 @@ def test_a_false_derived_lemma_is_dropped(tmp_path, monkeypatch):
         Clause("nothing_is_sent", "all(False for p in w.sent)"),
         Clause("no_rounds", "all(s.round == 0 for s in w.nodes.values())"),
     )
-    groups = [Alternatives([(clause, lambda: True)], rank=0) for clause in false]
+    groups = [Alternatives([(clause, lambda: True)], rank=Rank.PLAIN) for clause in false]
     monkeypatch.setattr(adviser.NodeAdviser, "_list_groups", lambda _: groups)
     result = prove_any_size(load("Election", tmp_path, *LATE_BUG))
     assert result["one_coordinator"].verdict.evidence is Evidence.UNKNOWN
