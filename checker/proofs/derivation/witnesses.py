@@ -203,9 +203,7 @@ def find_witnesses(own: Analysis, witnesses: Sequence[Subject], smallest: int) -
                         )
                     elif subject.variables[0] == "n":  # the broadcast of a single node sends nothing
                         some += matcher.list_quorums(voter, equations)
-                is_loose = bool(voters) and len(_list_data(equations)) < 2
-                rank = Rank.DOUBTFUL if is_loose else Rank.CREATES_TERMS
-                yield evolve(state(guard, rows, equations, some), rank=rank)
+                yield state(guard, rows, equations, some)
                 if guard and _is_own(equations):
                     partial_patterns[matcher][pattern] = equations
     everything = range(len(table.rows))

@@ -41,6 +41,9 @@ QUICK = (
 )
 """A short schedule of solver attempts. Optional queries use it, and so does a claim's most promising condition."""
 
+BRIEF = QUICK[:1]
+"""The schedule among hundreds of derived lemmas, where no other encoding gets anywhere."""
+
 FIRST = (
     *QUICK,
     Effort("triggers", LAST, 1),
@@ -52,7 +55,7 @@ FIRST = (
 """The default schedule. Most claims in the library take under a million steps, and the hardest of Raft about four."""
 
 UNAIDED = (*FIRST, Effort("triggers", 5 * LAST, 2), *(Effort("triggers", LAST, seed) for seed in range(3, 5)))
-"""The schedule for a spec's own lemmas before any are derived. If one is missing, the triggers soon run dry."""
+"""The schedule for a spec's own lemmas, with few derived ones. If one is missing, the triggers soon run dry."""
 
 MORE = (
     *UNAIDED,

@@ -18,9 +18,11 @@ These measures keep the queries small:
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Collection, Container, Generator, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import closing, suppress
 from functools import cache, partial
+from itertools import chain
 from typing import Protocol
 
 from attrs import define, field
@@ -32,6 +34,7 @@ from checker.lang.errors import InternalError
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import (
+    BRIEF,
     FIRST,
     MORE,
     OPTIONAL,
@@ -154,7 +157,7 @@ class InductionProver:
             self._current_efforts = efforts
             optional = [name for name in result.invariant if name in self._optional]
             result = InductionResult([*names, *optional], result.derived, proved=result.proved)
-            with gc_paused():  # the formulas are kept anyway, and there are millions of them
+            with gc_paused():
                 while self._run_round(result, goals or names):
                     pass
             is_refuted = self._adviser is not None and bool(self._adviser.failures)
@@ -194,6 +197,7 @@ class InductionProver:
             if name not in result.invariant:
                 continue
             self._check_conjunct(result, name)
+            gc.collect(0)  # only the new objects, because the caches keep millions of formulas
             assumed = self._dependencies(result, name) - seen
             dependencies = [other for other in result.invariant if other in assumed]
             worklist += dependencies
@@ -241,7 +245,7 @@ class InductionProver:
             yield self._current_efforts
             return
         is_unaided = not (adviser.is_draft or self._optional)  # the spec's own lemmas may well be enough
-        yield OPTIONAL if name in self._optional else UNAIDED if is_unaided else QUICK[:1]
+        yield OPTIONAL if name in self._optional else UNAIDED if is_unaided else BRIEF
         with suppress(OutOfBudget):
             session.poll()
             if name in self._optional:
@@ -250,7 +254,7 @@ class InductionProver:
             while lemmas := session.call_aside(adviser.derive):
                 result.invariant += lemmas
                 result.tried.clear()
-                yield QUICK[:1]
+                yield BRIEF
             is_refuted = session.call_aside(partial(adviser.refute, name, result.invariant))
             if not is_refuted:
                 yield self._current_efforts
@@ -269,7 +273,7 @@ class InductionProver:
         lemmas -= set(self._optional) - self._needed
         conditions = partial(self._conditions, result, without=name, guess=lemmas)
         (in_bounds,) = self._prove_each(
-            [conditions(self.claims.holds_in_state(name))], QUICK[:1] if self._optional else QUICK
+            [conditions(self.claims.holds_in_state(name))], BRIEF if self._optional else QUICK
         )
         if isinstance(in_bounds, str):
             return
@@ -353,10 +357,26 @@ class InductionProver:
             if claim not in self._cases:
                 self._cases[claim] = claim.split()
             for case, outcome in prove(self._cases[claim], is_whole=False):
-                if isinstance(outcome, str) and efforts is OPTIONAL:  # it may be hard, and yet need little
-                    yield from self._prove_each([self._conditions(result, case, guess=guess)[:1]], QUICK)
+                if isinstance(outcome, str) and efforts in (OPTIONAL, BRIEF):
+                    yield self._try_harder(result, case, guess) or outcome
                 else:
                     yield outcome
+
+    def _try_harder(self, result: InductionResult, claim: Claim, guess: Set[str]) -> ClaimProof | None:
+        """Make longer attempts without the derived lemmas that nothing has needed. A claim may be hard, yet need little."""
+        assert self._adviser is not None
+        if claim.conjunct in self._optional:
+            conditions, efforts = self._conditions(result, claim, guess=guess)[:1], QUICK
+        elif self._adviser.is_draft:
+            return None
+        else:
+            unused = self._optional.keys() - self._needed
+            conditions = [
+                x for x in self._conditions(result, claim, guess=guess) if unused.isdisjoint(x.assumed)
+            ]
+            efforts = UNAIDED
+        (answer,) = self._prove_each([conditions], efforts)
+        return answer if isinstance(answer, ClaimProof) else None
 
     def _minimise(self, proof: ClaimProof, expected: Container[str]) -> ClaimProof:
         """Try to do without each unexpected hypothesis of a proof. It would need a proof too, and may have none."""
@@ -433,7 +453,8 @@ class InductionProver:
             tiers = select_by_depth(assumed)
         else:
             ranks = {name: rank for name, rank in self._optional.items() if name not in self._needed}
-            tiers = select_related(assumed, claim.violation, ranks)
+            own = {name: formula for name, formula in assumed.items() if name not in self._optional}
+            tiers = chain([own], select_related(assumed, claim.violation, ranks))
         for hypotheses in tiers:
             if not conditions or hypotheses != conditions[-1].assumed:
                 conditions.append(Condition(claim, hypotheses, boundary))

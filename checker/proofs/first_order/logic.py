@@ -350,7 +350,7 @@ def substitute(formula: Formula, values: Mapping[Variable, Term]) -> Formula:
     raise TypeError(formula)
 
 
-@lru_cache(100_000)  # otherwise each enclosing quantifier would repeat the work for those inside it
+@lru_cache(20_000)  # otherwise each enclosing quantifier would repeat the work for those inside it
 def _requantify(formula: Quantified, body: Formula) -> Formula:
     """Rebuild a quantifier around a new body, simplifying it again."""
     if body == formula.body:
