@@ -96,6 +96,12 @@ def keep_aliases(generated: type[Any], base: type[Any]) -> None:
             setattr(generated, former, vars(generated)[name])
 
 
+def is_former_lemma(cls: type[Any], name: str) -> bool:
+    """True for a lemma that a class of the library keeps only for released programs. A user's subclass may rely on it."""
+    module = getattr(getattr(cls, name, None), "__module__", "")
+    return cls.__module__.startswith(LIBRARY) and module == LIBRARY + "reference.former_lemmas"
+
+
 def may_clash(owner: type[Any]) -> bool:
     """True for a class whose author may not have known the current names: neither the library's nor generated."""
     return not owner.__module__.startswith(LIBRARY) and _GENERATED not in vars(owner)

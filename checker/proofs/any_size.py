@@ -30,6 +30,7 @@ from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import FAIRNESS, Declaration
 from checker.lang.errors import InternalError, counted
+from checker.lang.former_names import is_former_lemma
 from checker.lang.node_handlers import parts_of
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
@@ -113,7 +114,7 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     if (violation := _find_early_violation(request, session, free)) is not None:
         return result_of_violation(request, session, violation)
     if derives_lemmas(request):
-        result, is_settled = _prove_node_classes(request, session, claims.copy(), free)
+        result, is_settled = _prove_node_classes(request, session, claims, free)
         if is_settled or not request.plan.find_lemmas:
             return result
     is_hard = is_capped(request.declaration.state) or bool(parts_of(type(request.declaration.model)))
@@ -146,10 +147,23 @@ def derives_lemmas(request: ProofRequest) -> bool:
     return request.plan.infers_lemmas and bool(parts_of(type(request.declaration.model)))
 
 
+def _list_former_lemmas(request: ProofRequest) -> list[str]:
+    """Return the lemmas that a proof of the library no longer needs. If one is selected, all are kept."""
+    cls = type(request.declaration.model)
+    former = [lemma.name for lemma in request.declaration.lemmas if is_former_lemma(cls, lemma.name)]
+    return former if set(former).isdisjoint(_goals(request)) else []
+
+
 def _prove_node_classes(
     request: ProofRequest, session: Session, claims: Claims, free: FreeConstants
 ) -> tuple[Result, bool]:
     """Prove with derived lemmas and without any circuit. Also return whether another attempt would be pointless."""
+    former = _list_former_lemmas(request)
+    kept = tuple(lemma for lemma in request.declaration.lemmas if lemma.name not in former)
+    request, claims = (
+        evolve(request, declaration=evolve(request.declaration, lemmas=kept)),
+        claims.copy(former),
+    )
     adviser = NodeAdviser(request.declaration, claims, _goals(request), session)
     attempt = evolve(
         _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True), adviser=adviser

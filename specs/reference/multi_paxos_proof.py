@@ -2,6 +2,8 @@
 
 The history records what servers forget: who promised whom, and every proposal and acceptance. No server reads it.
 The main lemma is Lamport's P2b, stated for every proposal that a majority may still accept.
+
+Quorate derives the routine lemmas, such as that each acceptance is recorded, and that a ballot has one proposal for a slot.
 """
 
 from collections.abc import Sequence
@@ -9,9 +11,9 @@ from dataclasses import dataclass
 
 from quorate import NodeId, System, SystemState, frozen, lemma
 
+from specs.reference.former_lemmas import FormerPaxosLemmas
 from specs.reference.multi_paxos import (
     Accept,
-    Accepted,
     Ballot,
     MultiPaxos,
     Promise,
@@ -70,7 +72,7 @@ State = SystemState[Server, History]
 
 
 @frozen
-class MultiPaxosProof(MultiPaxos, System[Server, History]):
+class MultiPaxosProof(MultiPaxos, System[Server, History], FormerPaxosLemmas):
     """Multi-Paxos with the history and the lemmas of its proof."""
 
     max_log: int = 1  # the prover tries this size first
@@ -93,26 +95,6 @@ class MultiPaxosProof(MultiPaxos, System[Server, History]):
 
     def reaches(self, log: Sequence[Proposal], slot: int, ballot: int) -> bool:
         return slot < len(log) and log[slot].ballot >= ballot
-
-    # -- each server on its own --
-
-    @lemma
-    def only_leaders_have_heartbeats(self, w: State) -> bool:
-        return all(s.role == "leader" or "heartbeat" not in w.timers[n] for n, s in w.nodes.items())
-
-    @lemma
-    def counts_are_within_the_log(self, w: State) -> bool:
-        """So no handler fails."""
-        return all(s.chosen <= len(s.accepted) for s in w.nodes.values()) and all(
-            peer in s.next_slot and s.next_slot[peer] <= len(s.accepted)
-            for n, s in w.nodes.items()
-            for peer in w.nodes
-            if s.role == "leader" and peer != n
-        )
-
-    @lemma
-    def no_messages_to_self(self, w: State) -> bool:
-        return all(p.sender != p.to for p in w.sent)
 
     # -- one leader for each ballot --
 
@@ -191,24 +173,6 @@ class MultiPaxosProof(MultiPaxos, System[Server, History]):
         )
 
     @lemma
-    def one_proposal_per_ballot(self, w: State) -> bool:
-        issued = w.history.issued
-        return all(
-            x == y
-            for x in issued
-            for y in issued
-            if (x.slot, x.proposal.ballot) == (y.slot, y.proposal.ballot)
-        )
-
-    @lemma
-    def acceptances_are_recorded(self, w: State) -> bool:
-        return all(
-            Acceptance(n, i, p) in w.history.acceptances
-            for n, s in w.nodes.items()
-            for i, p in enumerate(s.accepted)
-        )
-
-    @lemma
     def acceptances_are_kept(self, w: State) -> bool:
         """An acceptor accepts only what was proposed, and replaces it only by a proposal with a higher ballot."""
         return all(
@@ -234,17 +198,6 @@ class MultiPaxosProof(MultiPaxos, System[Server, History]):
             )
             for p in w.sent
             if isinstance(p.message, Accept)
-        )
-
-    @lemma
-    def acknowledgements_are_accurate(self, w: State) -> bool:
-        return all(
-            any(
-                (a.acceptor, a.slot, a.proposal.ballot) == (p.sender, p.message.slot, p.message.ballot)
-                for a in w.history.acceptances
-            )
-            for p in w.sent
-            if isinstance(p.message, Accepted)
         )
 
     @lemma
@@ -334,13 +287,6 @@ class MultiPaxosProof(MultiPaxos, System[Server, History]):
                 {n for n in w.nodes if Acceptance(n, d.slot, d.proposal) in w.history.acceptances}
             )
             for d in w.history.decided
-        )
-
-    @lemma
-    def replies_are_decided(self, w: State) -> bool:
-        return all(
-            any((d.slot, d.proposal.command) == (c.slot, c.command) for d in w.history.decided)
-            for c in w.replies
         )
 
     @lemma

@@ -2,12 +2,15 @@
 
 The history records what servers forget: every vote, the log of each term's leader, and which server stored which entry.
 No server reads it. A *position* in a log counts from 0, and an *index* from 1, as in the paper.
+
+Quorate derives the routine lemmas, such as that a server votes once in a term, and that a leader's indices are in range.
 """
 
 from dataclasses import dataclass
 
 from quorate import NodeId, System, SystemState, frozen, lemma
 
+from specs.reference.former_lemmas import FormerRaftLemmas
 from specs.reference.raft import (
     AppendEntries,
     AppendReply,
@@ -17,7 +20,6 @@ from specs.reference.raft import (
     RequestVote,
     Server,
     Term,
-    Vote,
 )
 
 
@@ -71,7 +73,7 @@ State = SystemState[Server, History]
 
 
 @frozen
-class ReferenceRaftProof(ReferenceRaft, System[Server, History]):
+class ReferenceRaftProof(ReferenceRaft, System[Server, History], FormerRaftLemmas):
     """Raft in one file, with the history and the lemmas of its proof."""
 
     # The proof is for any size. It searches this one to show that a follower can commit.
@@ -106,75 +108,7 @@ class ReferenceRaftProof(ReferenceRaft, System[Server, History]):
     def is_candidate(self, server: Server, term: int) -> bool:
         return server.role == "candidate" and server.current_term == term
 
-    # -- each server on its own --
-
-    @lemma
-    def only_leaders_have_heartbeats(self, w: State) -> bool:
-        return all(s.role == "leader" or "heartbeat" not in w.timers[n] for n, s in w.nodes.items())
-
-    @lemma
-    def candidates_vote_for_themselves(self, w: State) -> bool:
-        return all(
-            s.voted_for == n and s.current_term > 0 for n, s in w.nodes.items() if s.role != "follower"
-        )
-
-    @lemma
-    def progress_is_within_the_log(self, w: State) -> bool:
-        """A leader has indices for all followers, and they lie within its log."""
-        return all(
-            peer in s.next_index
-            and peer in s.match_index
-            and s.next_index[peer] <= len(s.log) + 1
-            and s.match_index[peer] <= len(s.log)
-            for n, s in w.nodes.items()
-            for peer in w.nodes
-            if s.role == "leader" and peer != n
-        )
-
-    @lemma
-    def no_messages_to_self(self, w: State) -> bool:
-        return all(p.sender != p.to for p in w.sent)
-
     # -- election safety (§5.2) --
-
-    @lemma
-    def votes_are_recorded(self, w: State) -> bool:
-        """The history has every vote that is stored, counted or sent."""
-        ballots = w.history.ballots
-        return (
-            all(
-                Ballot(n, s.voted_for, s.current_term) in ballots
-                for n, s in w.nodes.items()
-                if s.voted_for is not None
-            )
-            and all(
-                Ballot(voter, n, s.current_term) in ballots for n, s in w.nodes.items() for voter in s.votes
-            )
-            and all(
-                Ballot(p.sender, p.to, p.message.term) in ballots
-                for p in w.sent
-                if isinstance(p.message, Vote)
-            )
-        )
-
-    @lemma
-    def votes_are_binding(self, w: State) -> bool:
-        """A voter remembers its vote until it leaves the term, and the candidate has reached that term."""
-        return all(
-            b.term <= min(w.nodes[b.voter].current_term, w.nodes[b.candidate].current_term)
-            and (b.term < w.nodes[b.voter].current_term or w.nodes[b.voter].voted_for == b.candidate)
-            for b in w.history.ballots
-        )
-
-    @lemma
-    def one_vote_per_term(self, w: State) -> bool:
-        ballots = w.history.ballots
-        return all(
-            a.candidate == b.candidate
-            for a in ballots
-            for b in ballots
-            if (a.voter, a.term) == (b.voter, b.term)
-        )
 
     @lemma
     def elections_have_majorities(self, w: State) -> bool:

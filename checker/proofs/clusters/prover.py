@@ -99,7 +99,8 @@ def _prove_by_detour(request: ProofRequest, session: Session) -> Result | None:
     """Return the result of a proof for any size, if it decides the one size that was asked for."""
     if request.emit or request.recheck:
         return None
-    with suppress(SpecError), session.time_share(DETOUR_SHARE), session.time_limit(DETOUR_S, "any size"):
+    seconds = None if derives_lemmas(request) else DETOUR_S  # the budgets of a derivation count steps
+    with suppress(SpecError), session.time_share(DETOUR_SHARE), session.time_limit(seconds, "any size"):
         general = _ClusterProver(request, session, any_size=True, is_detour=True).run()
         if general.holds or (
             general.violated and dict(general.constants) == constants_of(request.declaration.model)

@@ -8,7 +8,7 @@ identical, and no claim is needed.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress
 from copy import copy
 
@@ -91,10 +91,11 @@ class Claims:
             except Unsupported as error:
                 self.unsupported[conjunct.name] = error
 
-    def copy(self) -> Claims:
+    def copy(self, without: Container[str] = ()) -> Claims:
         """Return claims to which conjuncts can be added without affecting these."""
         other = copy(self)
-        other.predicates, other.pre_state = dict(self.predicates), dict(self.pre_state)
+        other.predicates = {name: x for name, x in self.predicates.items() if name not in without}
+        other.pre_state = {name: x for name, x in self.pre_state.items() if name not in without}
         other.unsupported, other._after = dict(self.unsupported), (None, {})
         return other
 
