@@ -89,24 +89,34 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
         and _sends_plain_integers(declaration)
         and not _fields_in_lemmas(cast(AnyCluster, declaration.model))
     )
-    if (is_derived or is_hard) and (general := _prove_by_detour(request, session)) is not None:
-        return general
+    notes = []
+    try:
+        if (is_derived or is_hard) and (general := _prove_by_detour(request, session)) is not None:
+            return general
+    except SpecError as refusal:  # an error in the spec is raised again below
+        problem = refusal.problem
+        text = f"no lemmas were derived, because {problem.what}" + (
+            f" ({problem.at})." if problem.at else "."
+        )
+        notes = [Diagnostic(NoteCode.LEMMA_SEARCH_INCOMPLETE, text, problem.at)] if is_derived else []
     with session.time_limit(ONE_SIZE_S if is_derived and not session.timeout_s else None, "proving one size"):
-        return _prove_one_size(request, session)
+        result = _prove_one_size(request, session)
+    return (
+        result
+        if result.violated or result.verdict.evidence in _PROVED
+        else evolve(result, notes=(*result.notes, *notes))
+    )
 
 
 def _prove_by_detour(request: ProofRequest, session: Session) -> Result | None:
-    """Return the result of a proof for any size, if it decides the one size that was asked for."""
+    """Return the result of a proof for any size, if it decides the one size that was asked for. Raises SpecError."""
     if request.emit or request.recheck:
         return None
     seconds = None if derives_lemmas(request) else DETOUR_S  # the budgets of a derivation count steps
-    with suppress(SpecError), session.time_share(DETOUR_SHARE), session.time_limit(seconds, "any size"):
+    with session.time_share(DETOUR_SHARE), session.time_limit(seconds, "any size"):
         general = _ClusterProver(request, session, any_size=True, is_detour=True).run()
-        if general.holds or (
-            general.violated and dict(general.constants) == constants_of(request.declaration.model)
-        ):
-            return general
-    return None
+    has_own_size = dict(general.constants) == constants_of(request.declaration.model)
+    return general if general.holds or (general.violated and has_own_size) else None
 
 
 def _prove_one_size(request: ProofRequest, session: Session) -> Result:

@@ -34,6 +34,9 @@ instantiate each quantifier.
 EXACT: tuple[Encoding, ...] = ("integers", "triggers")
 """The encodings of which all others are abstractions."""
 
+MAX_MODEL_BASED = 150
+"""Maximum number of assumptions in a query without triggers. With more, Z3 spends all its steps on its first model."""
+
 
 @frozen
 class Condition:
@@ -54,9 +57,11 @@ class Condition:
     def text(self, signature: Signature, encoding: Encoding) -> str:
         """Return the query in SMT-LIB 2. A Boolean constant guards each assumption, so Z3 can report a core.
 
-        The result is empty for the "repeated" encoding if no subformula is repeated, and for an encoding without
-        arithmetic if the claim needs it.
+        The result is empty for the "repeated" encoding if no subformula is repeated, for an encoding without
+        arithmetic if the claim needs it, and for one without triggers if there are too many assumptions.
         """
+        if encoding != "triggers" and len(self.assumed) > MAX_MODEL_BASED:
+            return ""
         if encoding not in EXACT and any(map(is_arithmetic, symbols([self.claim.violation]))):
             return ""
         assumed, others = self._formulas(signature, encoding)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from functools import partial, reduce
 from typing import cast
 
@@ -35,6 +36,7 @@ from checker.proofs.first_order.logic import (
     neg,
     substitute,
 )
+from checker.proofs.first_order.polling import limiting_work
 from checker.proofs.first_order.renaming import renew
 from checker.proofs.first_order.scalars import less_equal
 from checker.proofs.first_order.shapes import as_number, every, generators_of, parameterise, sum_over, within
@@ -74,6 +76,10 @@ class Binding:
         if self.identity is None:
             return None
         return self.identity[0] if len(self.identity) == 1 else Items(self.identity)
+
+
+MAX_LOOP_WORK = 100_000
+"""How many junctions the unrolling of a loop that may end early can build, in a few seconds. Each pass multiplies them."""
 
 
 def bind_qualifiers(m: Evaluator, qualifiers: Sequence[Qualifier], env: Environment) -> list[Binding]:
@@ -327,7 +333,13 @@ def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
     if (once := without_order_check(node)) is not node:  # no encoding relies on the order of a set
         return m.value(once, env)
     initial = Items(tuple(m.value(value, env) for value in node.initial))
-    return by_cases(m, partial(_iterate, m, node, env, initial), m.value(node.domain, env))
+    too_long = Unsupported(
+        "a loop whose number of iterations depends on the state",
+        "Write a `for` loop over the collection, and empty the collection afterwards if necessary.",
+        at=node.at,
+    )
+    with nullcontext() if node.until is None else limiting_work(MAX_LOOP_WORK, too_long):
+        return by_cases(m, partial(_iterate, m, node, env, initial), m.value(node.domain, env))
 
 
 def _iterate(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Items, domain: Value) -> Items:

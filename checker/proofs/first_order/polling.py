@@ -26,6 +26,20 @@ def polling(out_of_budget: Callable[[], str]) -> Iterator[None]:
         _out_of_budget.reset(token)
 
 
+@contextmanager
+def limiting_work(junctions: int, error: Exception) -> Iterator[None]:
+    """Raise an error once the block has built about this many junctions. Unlike a time, that is the same on any machine."""
+    outer, checks = _out_of_budget.get(), count()
+
+    def out_of_budget() -> str:
+        if next(checks) * POLL_EVERY > junctions:
+            raise error
+        return outer() if outer else ""
+
+    with polling(out_of_budget):
+        yield
+
+
 def poll() -> None:
     """Raise OutOfBudget if the budget of the enclosing `polling` is spent."""
     if not next(_calls) % POLL_EVERY and (callback := _out_of_budget.get()) and (reason := callback()):

@@ -34,6 +34,7 @@ from quorate import BaseNode, NodeId, System, SystemState, always, frozen, on_ti
 class Node(BaseNode):
     count: int = 0
     seen: set[int] = set()
+    queue: list[int] = []
 
     def start(self) -> None:
         self.set_timer("tick")
@@ -74,6 +75,16 @@ def test_a_history_that_every_start_changes_is_not_taken_for_unchanged(tmp_path)
     """With twenty nodes, the first total is over a million."""
     result = prove_spec(tmp_path, "self.count = 1", "self.count -= 1", "w.history.total < 1_000_000")
     assert not result.holds
+
+
+DRAIN = "self.queue.append(self.count)\n        while len(self.queue) > self.count % 3: self.count += self.queue.pop()"
+
+
+def test_a_while_loop_that_cannot_be_unrolled_is_refused_at_its_line(tmp_path):
+    with pytest.raises(SpecError, match="number of iterations") as raised:
+        prove_spec(tmp_path, tick=DRAIN)
+    at = raised.value.problem.at
+    assert Path(at.file).read_text().splitlines()[at.line - 1].strip().startswith("while")
 
 
 def test_a_loop_over_a_sorted_set_is_refused_at_its_line(tmp_path):
