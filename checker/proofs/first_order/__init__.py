@@ -18,10 +18,11 @@ From a spec to formulas, using the unoptimised IR (the compiler's passes would f
 
 From formulas to a proof:
 
-    claims               the proof obligations for each conjunct and action, split into cases
+    claims               the proof obligations for each conjunct and action
     simplification       Skolemisation and elimination of constants
     relations            replaces functions by relations
     conditions, smtlib   a claim as a verification condition for a solver
+    relevance            chooses the hypotheses of a query
     efforts              the schedule of attempts at each query
     query_scheduler      runs several queries in parallel
     induction            finds the largest subset of the conjuncts that is provably inductive

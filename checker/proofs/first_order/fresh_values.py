@@ -64,6 +64,7 @@ from checker.proofs.first_order.shapes import (
     sort_of,
     within,
 )
+from checker.proofs.first_order.triggers import OPTION
 from checker.proofs.first_order.values import (
     NONE,
     CollectionValue,
@@ -186,9 +187,9 @@ class FreshValueBuilder:
         if len(names) == 1:
             return [TRUE]
         if len(names) == 2:
-            first = self._truth(f".is.{names[0]}")
+            first = self._truth(f"{OPTION}{names[0]}")
             return [first, neg(first)]
-        symbols = [self._symbol(f".is.{name}", None) for name in names]
+        symbols = [self._symbol(f"{OPTION}{name}", None) for name in names]
 
         def exactly_one(keys: tuple[Term, ...]) -> Formula:
             exclusive = [disj((neg(Atom(a, keys)), neg(Atom(b, keys)))) for a, b in combinations(symbols, 2)]

@@ -38,6 +38,9 @@ CACHE_SIZE = 20_000
 Trigger = tuple[Apply, ...]
 """Terms that together contain all variables of a quantifier. The symbol of a term may be a relation."""
 
+OPTION = ".is."
+"""Part of the name of each symbol that tests which option of a union a value has, such as whether a key is present."""
+
 _WITNESS, _KNOWN = "witness", "known"
 
 
@@ -92,7 +95,7 @@ def triggers_of(formula: Quantified) -> list[Trigger]:
         if term.free & own and term.free <= formula.body.free and _is_matchable(term, own)
     ]
     # A step may read `table[key]` without testing that the key is there, so that test alone would be a poor trigger.
-    chosen = tuple(x for x in premises(formula.body) if x in candidates and ".is." not in x.symbol.name)
+    chosen = tuple(x for x in premises(formula.body) if x in candidates and OPTION not in x.symbol.name)
     return list(islice(_complete(chosen, formula.variables, candidates), MAX_TRIGGERS))
 
 
