@@ -78,6 +78,9 @@ def find_assumptions(declaration: Declaration) -> Iterator[str]:
             )
     for at in lowering.lost_reads:
         yield f"{format_place(at)} may read an attribute of a stored exception. Store it in a field of its own"
+    for name, at in lowering.delays:
+        if isinstance(delay := getattr(declaration.model, name, None), int | float) and delay <= 0:
+            yield f"the timeout at {format_place(at)} has expired before it starts, since `{name}` is {delay}"
     for at in _find_unsafe_values(declaration, lowering, unit):
         yield f"the unused value or call at {format_place(at)} may raise an error. Simplify it, or log its operands instead"
 

@@ -17,7 +17,9 @@ from checker.result.result import Evidence, Result
 def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Diagnostic]:
     """Yield a warning for each such limit."""
     model, proof = declaration.model, result.proof
-    is_general = any(prop.verdict.evidence is Evidence.PROVED_ANY for prop in result.properties)
+    is_general = any(
+        prop.verdict.evidence is Evidence.PROVED_ANY for prop in result.properties if prop.kind != "lemma"
+    )
     if proof is None or result.violated or not is_general:
         return
     kinds = {kind for _, _, kind in getattr(model, SAMPLED, ())}

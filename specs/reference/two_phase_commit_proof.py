@@ -3,7 +3,9 @@
 from quorate import frozen
 
 from specs.reference.former_lemmas import FormerCommitLemmas
-from specs.reference.two_phase_commit import ReferenceTwoPhaseCommit
+from specs.reference.two_phase_commit import ReferenceTwoPhaseCommit, State
+
+__all__ = ["ReferenceTwoPhaseCommitProof", "State"]
 
 
 @frozen

@@ -17,6 +17,7 @@ from checker.result.result import Evidence
 from tests.frontend.processes.comparisons import load
 from tests.programs.thresholds import generate, hide, run_in_python
 
+ARRIVAL = "s.arrived.add(me)"
 IMPORTS = "import abc, attrs, copy, enum, errno, sys\n"
 LOOSE = "@dataclass(frozen=True)\nclass R:\n    a: int\n    b: int = field(compare=False)"
 RECORD = "@dataclass\nclass R:\n    a: int = 0\n    "
@@ -112,6 +113,17 @@ PROCESSES = {
     "dead_constant": ("", "x = 'a' + 1"),
     "deferred_constant": ("", "x = 1 // self.claimed\nif s.out == 5:\n    s.out = x"),
     "deferred_shift": ("", "x = 1 << self.claimed - 1\nif s.out == 5:\n    s.out = x"),
+    "deferred_empty_range": ("", "x = max(range(self.claimed))\nif s.out == 5:\n    s.out = x"),
+    "deferred_zero_step": ("", "x = range(0, 5, self.claimed)\nif s.out == 5:\n    s.out = len(x)"),
+    "deferred_format": ("", "x = f'{self.claimed:s}'\nif s.out == 5:\n    s.out = len(x)"),
+    "float_divisor": ("", "print(1 / (0.5 * self.claimed))"),
+    "float_power": ("", "await asyncio.sleep(0.0 ** (self.claimed - 1))"),
+    "slice_step": ("", "print(s.first[:: s.out + 1])"),
+    "percent_tuple": ("", "print('%s' % tuple(s.first))"),
+    "format_width": ("", "print(f'{1:.{s.out - 1}f}')"),
+    "format_character": ("", "print(f'{s.out - 1:c}')"),
+    "tuple_order": ("", "print((s.out, None) < (-1, 1))"),
+    "zero_timeout": ("", "async with asyncio.timeout(self.claimed):\n    await asyncio.sleep(0.001)"),
     "constant_power": ("", "await asyncio.sleep(0 ** -1)"),
     "delay_keyword": ("", "await asyncio.sleep(seconds=1)"),
     "dead_negation": ("", "x = -s.arrived"),
@@ -201,6 +213,48 @@ def test_a_fault_in_a_line_that_has_run_is_not_proved(line, tmp_path):
     )
     assert run_in_python(load(text, tmp_path), 6) is None
     assert not is_proved(load(text, tmp_path).Program())
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        "1 / (1 - self.clients / 6)",
+        "s.first[:: 6 - len(s.arrived)]",
+        "'%c' % (5 - len(s.arrived))",
+        "'%s' % ((1,) * (1 + len(s.arrived) // 6))",
+        "f'{1:.{5 - len(s.arrived)}f}'",
+        "f'{5 - len(s.arrived):c}'",
+        "(len(s.arrived), None) < (6, 1)",
+        "max((len(s.arrived), None), (6, 1))",
+        "int('5', 11 - len(s.arrived))",
+    ],
+)
+def test_a_line_that_has_run_is_not_trusted_with_other_values(expression, tmp_path):
+    text = hide("", "pass", is_process=True).replace(ARRIVAL, f"{ARRIVAL}\n            print({expression})")
+    assert run_in_python(load(text, tmp_path), 2) is not None
+    assert run_in_python(load(text, tmp_path), 6) is None
+    assert not is_proved(load(text, tmp_path).Program())
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        "s.first[1:], s.first[::-1], len(s.arrived) % 2",
+        "'%d of %s' % (len(s.arrived), me), '%3d%%' % len(s.arrived)",
+        "f'{len(s.arrived):>5} {me!r}', len(s.arrived) < self.clients",
+        "min(0.1 * 2**self.clients, 1.0), round(s.out / self.clients, 1)",
+    ],
+)
+def test_an_ordinary_log_line_is_no_obstacle(expression, tmp_path):
+    text = hide("", "pass", is_process=True).replace(ARRIVAL, f"{ARRIVAL}\n            print({expression})")
+    assert is_proved(load(text, tmp_path).Program())
+
+
+@pytest.mark.parametrize("seconds", [0.0, 0.5])
+def test_a_timeout_needs_a_positive_constant(seconds, tmp_path):
+    text = hide("", "async with asyncio.timeout(self.patience):\n    await asyncio.sleep(0)", is_process=True)
+    text = text.replace("claimed: int = 0", f"claimed: int = 0\n    patience = {seconds}")
+    assert is_proved(load(text, tmp_path).Program()) is (seconds > 0)
 
 
 def test_a_task_that_reads_the_state_when_it_is_created_is_an_assumption(tmp_path):

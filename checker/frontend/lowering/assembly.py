@@ -363,6 +363,7 @@ class _Assembly:
             discarded=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.discarded)),
             unchecked=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.unchecked)),
             task_inputs=tuple(pair for writer in self.writers for pair in writer.builder.task_inputs),
+            delays=tuple(each for writer in self.writers for each in writer.builder.delays),
             doubtful=tuple(find_doubtful([writer.builder for writer in self.writers])),
             lost_reads=tuple(
                 dict.fromkeys(at for writer in self.writers for at in writer.builder.lost_reads)

@@ -316,7 +316,10 @@ def _delay(b: Builder, delays: Sequence[ast.expr]) -> Binding:
             return b.give_up("this timeout has expired before it starts")
         # The replay needs the flag of an inner timeout to find the timer of an outer one.
         is_nested = any(region.timeout for region in b.regions)
-        if not isinstance(delay, Value) or (b.is_constant(delay) and not is_nested):
+        if not isinstance(delay, Value):
+            return delay
+        if b.is_constant(delay) and not is_nested:
+            b.emit(Unused(delay.code, "deadline"))
             return delay
         code = delay.code
     else:

@@ -24,6 +24,7 @@ from checker.frontend.lowering.expressions import (
 from checker.frontend.lowering.graph import CONSTANT, UNKNOWN, Unused
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import mangle, slot_of
+from checker.frontend.lowering.unused import is_plain_format
 from checker.frontend.owners import is_user_class
 from checker.frontend.references import MISSING, lookup
 
@@ -133,6 +134,8 @@ def _lower(b: Builder, node: ast.expr, with_lookups: bool) -> Binding:
             layout = getattr(node, "format_spec", node)
             if layout and (takes_none or not re.fullmatch(r"f'\d*(\.\d+)?f'", ast.unparse(layout))):
                 b.discarded.append(b.at)  # not every number will do
+            if not is_plain_format(layout):
+                b.doubtful.append(b.at)
             return Value(code if takes_none else f"(+{code})")
         case ast.JoinedStr(parts):
             return Value(

@@ -211,10 +211,13 @@ CONSTANT, UNKNOWN = "...", "NotImplemented"
 
 @define(eq=False)
 class Unused(Note):
-    """Python evaluates an expression here, whose value the model ignores. `flag` is set to whether it is None."""
+    """Python evaluates an expression here, whose value the model ignores. `flag` is set to whether it is None.
+
+    A "deadline" is the delay of a timeout if that is a constant, which needs no flag.
+    """
 
     expression: str
-    use: Literal["constant", "message", "sleep", "timeout"]
+    use: Literal["constant", "deadline", "message", "sleep", "timeout"]
     flag: str = ""
 
 

@@ -176,6 +176,7 @@ class Lowering:
     `doubtful` are left out too, and may fail although their line has run once, as a hand-written `__str__` may.
     `task_inputs` are the variables whose values a task takes over when it is created, each with its `gather`.
     `lost_reads` may read an attribute of an exception that a process has put into the state.
+    `delays` are the constants that a timeout needs to be positive, and that no step can test because they are floats.
     `positions` is keyed by frame class, and `lemma_methods` are the methods of the state that take their names.
     """
 
@@ -201,6 +202,7 @@ class Lowering:
     task_inputs: tuple[tuple[str, Location], ...] = ()
     doubtful: tuple[Location, ...] = ()
     lost_reads: tuple[Location, ...] = ()
+    delays: tuple[tuple[str, Location], ...] = ()
 
 
 def lowering_of(model: object) -> Lowering | None:

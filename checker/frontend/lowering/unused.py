@@ -2,12 +2,14 @@
 
 Evaluating all of it would put floats, clock readings and unbounded retry counters into the state. So only the
 errors that depend on the data are tested. The others occur whenever their line runs, and the replay finds them.
+An operation that is not known to have only those two kinds of error is *doubtful*, and no proof relies on it.
 """
 
 from __future__ import annotations
 
 import ast
 import inspect
+import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
@@ -34,6 +36,16 @@ _CONVERSIONS = frozenset({"float", "repr", "round", "str", "type"})
 _NUMERIC_ARITIES = {"abs": 1, "max": 2, "min": 2, "monotonic": 0, "random": 0, "time": 0, "uniform": 2}
 _TOTAL = (ast.Constant, ast.Name, ast.Tuple, ast.List, ast.IfExp, ast.BoolOp, ast.JoinedStr)
 _BRANCHES = (ast.Assert, ast.BoolOp, ast.IfExp, ast.comprehension, ast.pattern)
+
+_CHECK_CLASSES = (
+    ast.Add, ast.Sub, ast.Mult, ast.BitAnd, ast.BitOr, ast.BitXor,
+    ast.Attribute, ast.Subscript, ast.Slice, ast.UnaryOp, ast.Compare, ast.FormattedValue,
+    ast.Starred, ast.Set, ast.Dict, ast.ListComp, ast.Lambda, *_TOTAL,
+)  # fmt: skip
+"""The operators and expressions that, apart from the cases in `_is_covered`, accept every value of a class or none."""
+
+_PLAIN_FIELD = re.compile(r"%[-+ #0-9.]*[srad%ixXoeEfFgG]")
+"""A conversion of the `%` operator that takes at most one value, and any of a suitable class."""
 
 _MAY_VARY = (ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.BoolOp)
 """The expressions whose class may depend on the data."""
@@ -85,6 +97,8 @@ class _Checks:
             operation = self.operations[self.index]
             if isinstance(operation, Unused) and operation.use == "constant":
                 self._check_constant(operation.expression)
+            elif isinstance(operation, Unused) and operation.use == "deadline":
+                self._add_check(self._positive(parse(operation.expression)))
             elif isinstance(operation, Unused):
                 self._check_unused(operation)
                 self._record_omission(parse(operation.expression), is_delay=operation.use != "message")
@@ -97,10 +111,71 @@ class _Checks:
         operation = self.operations[self.index]
         if not all(map(self._is_total, ast.walk(node))) or (is_delay and not self._is_number(node)):
             self.b.discarded.append(operation.at)
+        self._record_doubt(node)
         is_message = isinstance(operation, Unused) or isinstance(node, ast.JoinedStr | ast.Call)
         may_format = is_message and not is_delay and self._varies(node) and not self._is_number(node)
         if may_format and not all(map(_formats_safely, self.b.setting.reachable.classes)):
             self.b.doubtful.append(operation.at)
+
+    def _record_doubt(self, node: ast.expr) -> None:
+        for part in (each for each in ast.walk(node) if isinstance(each, ast.expr)):
+            if not self._is_covered(part) and self._may_differ(part):
+                self.b.doubtful.append(self.operations[self.index].at)
+
+    def _is_covered(self, node: ast.expr) -> bool:
+        """True if each error of an operation is tested by `_own_errors`, or depends only on the classes of its operands."""
+        match node:
+            case ast.BinOp(ast.Constant(str(text)), ast.Mod(), values):
+                is_counted = isinstance(values, ast.Tuple) or self._is_scalar(values)
+                return is_counted and "%" not in _PLAIN_FIELD.sub("", text)
+            case ast.BinOp(left, ast.Mod(), right) if self._is_text(left) or not self._is_number(right):
+                return self._is_number(left) and self._is_tested(right)
+            case ast.BinOp(_, ast.Div() | ast.FloorDiv() | ast.Mod() | ast.LShift() | ast.RShift(), right):
+                return self._is_tested(right)
+            case ast.BinOp(left, ast.Pow(), right):
+                is_nonzero = isinstance(left, ast.Constant) and bool(left.value)
+                return is_nonzero or not self._may_be_negative(right) or self._tests_power(left, right)
+            case ast.BinOp(_, operator):
+                return isinstance(operator, _CHECK_CLASSES)
+            case ast.Compare(left, [ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE()], [right]):
+                return self._is_scalar(left) or self._is_scalar(
+                    right
+                )  # tuples compare only some of their items
+            case ast.Subscript(_, ast.Slice(step=step)):
+                return step is None or not self._may_differ(step)
+            case ast.JoinedStr(parts):
+                return all(is_plain_format(getattr(part, "format_spec", None)) for part in parts)
+            case ast.Call(ast.Name("min" | "max"), [_, _, *_] as arguments):
+                return any(map(self._is_scalar, arguments))
+            case ast.Call(ast.Name("float" | "int"), arguments, keywords):
+                return (
+                    len(arguments) == 1
+                    and not keywords
+                    and (self._varies(node) or self._is_number(arguments[0]))
+                )
+            case ast.Call(ast.Name(name)):
+                return name in (*_NUMERIC, *_CONVERSIONS, "len", "range", self.assigned) or self._is_number(
+                    node
+                )
+            case ast.Call(ast.Attribute(ast.Name("self"), "every")):
+                return True
+        return isinstance(node, _CHECK_CLASSES)
+
+    def _is_tested(self, divisor: ast.expr) -> bool:
+        return self._varies(divisor) or self._is_given(divisor) or not self._may_differ(divisor)
+
+    def _is_scalar(self, node: ast.expr) -> bool:
+        return (
+            self._is_number(node)
+            or self._is_text(node)
+            or self._class(node) is bool
+            or not self._may_be_sequence(node)
+        )
+
+    def _may_be_sequence(self, node: ast.expr) -> bool:
+        cls = self._class(node)
+        is_identity = isinstance(node, ast.Name) and node.id == self.b.setting.identity
+        return not is_identity and (cls is None or cls is object or issubclass(cls, tuple | list))
 
     def _is_total(self, node: ast.AST) -> bool:
         """True if an operation is known to raise nothing but the errors that `_own_errors` tests for."""
@@ -158,11 +233,13 @@ class _Checks:
     def _check_constant(self, code: str) -> None:
         """The compiler checks the classes in a constant that a step uses, but that step may never run."""
         node = parse(code)
-        is_used = any(code in self.operations[index].code for index in self.analysis.graph.reachable)
-        if not is_used:
+        self._add_check(self._errors(node))
+        if not any(code in self.operations[index].code for index in self.analysis.graph.reachable):
             self._record_omission(node, is_delay=False)
-        if not is_used or any(map(_is_partial, ast.walk(node))):
-            self._add_check(self._errors(node))
+        else:
+            self._record_doubt(node)
+            if any(getattr(part, "format_spec", None) for part in ast.walk(node)):
+                self.b.discarded.append(self.operations[self.index].at)
 
     def _check_unused(self, operation: Unused) -> None:
         node = parse(operation.expression)
@@ -246,7 +323,13 @@ class _Checks:
             case ast.Call(ast.Name("float" | "int"), [text]) if self._may_be_text(text):
                 self._require(node)  # which fails: only the replay can parse it
                 yield from self._operand(text)
-            case ast.Call(ast.Name(name), arguments) if name in _NUMERIC:
+            case ast.Call(ast.Name("min" | "max"), [_]):
+                yield from [ast.unparse(node)] if self._require(node) else []
+            case ast.Call(ast.Name("range"), [_, _, step]) if not getattr(
+                step, "value", None
+            ) or self._may_differ(step):
+                yield from self._under("if {} == 0", step, ["raise ValueError('the step of a range is 0')"])
+            case ast.Call(ast.Name(name), arguments) if name in (*_NUMERIC, "range"):
                 yield from (line for argument in arguments for line in self._operand(argument))
 
     def _domain_errors(self, left: ast.expr, operator: ast.operator, right: ast.expr) -> Iterator[str]:
@@ -257,13 +340,18 @@ class _Checks:
                 self._varies(right) or self._is_given(right) or getattr(right, "value", None) == 0
             ):
                 yield from self._under("if {} == 0", right, division)
-            case ast.Pow() if self._may_shrink(right) or (self._is_given(right) and self._can_evaluate(left)):
+            case ast.Pow() if self._tests_power(left, right):
                 if not (isinstance(left, ast.Constant) and left.value):
                     yield from self._under("if {} == 0", left, self._under("if {} < 0", right, division))
             case ast.LShift() | ast.RShift() if self._is_given(right) or (
-                self._varies(right) and self._may_shrink(right)
+                self._varies(right) and self._may_be_negative(right)
             ):
                 yield from self._under("if {} < 0", right, ["raise ValueError('negative shift count')"])
+
+    def _tests_power(self, left: ast.expr, right: ast.expr) -> bool:
+        return self._may_shrink(right) or (
+            self._may_be_negative(right) and self._can_evaluate(left) and self._can_evaluate(right)
+        )
 
     def _operand(self, node: ast.expr) -> Iterator[str]:
         if (test := self._is_none(node)) != "False":
@@ -297,8 +385,12 @@ class _Checks:
                 yield from (*self._positive(left), *self._positive(right))
             case ast.Subscript(owner, key) if (table := self._without_floats(owner)) is not owner:
                 yield from self._positive(ast.Subscript(table, key))
-            case _ if self._varies(node) and (self._can_evaluate(node) or self._may_shrink(node)):
+            case ast.Attribute(ast.Name("self"), name) if not self._can_evaluate(node):
+                self.b.delays.append((name, self.operations[self.index].at))
+            case _ if self._can_evaluate(node) or (self._varies(node) and self._may_shrink(node)):
                 yield from self._under("if {0} is not None and {0} <= 0", node, [error])
+            case _ if self._may_shrink(node):
+                self.b.doubtful.append(self.operations[self.index].at)
 
     def _under(self, header: str, node: ast.expr, lines: Iterable[str]) -> Iterator[str]:
         """Yield a block whose header evaluates an expression."""
@@ -362,8 +454,10 @@ class _Checks:
                     values.append(value)
                 case _, ast.AugAssign(target, operator, value):
                     values.append(ast.BinOp(target, operator, value))
-                case _, ast.Expr(ast.Call(ast.Name("range"))):
+                case _, ast.Expr(ast.Call(ast.Name("range"), [_] | [ast.Constant(), _])):
                     values.append(ast.Constant(1))
+                case _, ast.Expr(ast.Call(ast.Name("range"))):  # it may be negative
+                    values.append(ast.UnaryOp(ast.USub(), ast.Constant(1)))
                 case _:
                     values.append(ast.Call(ast.Name("next"), [], []))
         return values
@@ -387,6 +481,25 @@ class _Checks:
     def _varies(self, node: ast.expr) -> bool:
         names = names_in(ast.unparse(node))
         return any(name in ("s", UNKNOWN) or name not in self.b.globals for name in names)
+
+    def _may_differ(self, node: ast.expr) -> bool:
+        """True if a value depends on the data, or on a constant that a proof for any size may leave free."""
+        constants = (
+            x for x in ast.walk(node) if isinstance(x, ast.Attribute) and ast.unparse(x.value) == "self"
+        )
+        return self._varies(node) or any(self._class(each) not in (float, str) for each in constants)
+
+    def _may_be_negative(self, node: ast.expr) -> bool:
+        def is_suspect(part: ast.AST) -> bool:
+            name = getattr(part, "id", "")
+            value = self.b.globals.namespace.get(name)
+            return (
+                name == "self"
+                or isinstance(part, ast.Invert)
+                or (isinstance(value, int | float) and value < 0)
+            )
+
+        return self._may_shrink(node) or any(map(is_suspect, self._inputs(node)))
 
     def _is_given(self, node: ast.expr) -> bool:
         """True for an expression of named constants that a step can test. A small instance may never get to use it."""
@@ -441,7 +554,16 @@ class _Checks:
                 return name != UNKNOWN and (name in names or name == self.b.setting.identity)
             case ast.IfExp(_, body, other):
                 return self._is_fixed(body, seen) and self._is_fixed(other, seen)
-            case ast.Call(ast.Name(name)) if name in (*_NUMERIC, *_CONVERSIONS, *names.impure, "len", "sum"):
+            case ast.Call(ast.Name(name)) if name in (
+                *_NUMERIC,
+                *_CONVERSIONS,
+                *names.impure,
+                "len",
+                "range",
+                "sum",
+            ):
+                return True
+            case ast.Call(ast.Attribute(ast.Name("self"), "every")):
                 return True
             case ast.Attribute(owner) | ast.Subscript(owner) if self._is_absent(node) or self._is_absent(
                 owner
@@ -503,13 +625,10 @@ def _formats_safely(cls: type[Any]) -> bool:
     return True
 
 
-def _is_partial(node: ast.AST) -> bool:
-    """True for an operation that is undefined for some operands of the right classes."""
-    if isinstance(node, ast.BinOp) and not isinstance(
-        node.op, ast.Add | ast.Sub | ast.Mult | ast.BitAnd | ast.BitOr
-    ):
-        return not isinstance(node.right, ast.Constant) or not node.right.value
-    return isinstance(node, ast.Subscript)
+def is_plain_format(layout: ast.expr | None) -> bool:
+    """True for the format specification of an f-string that accepts either every value of a class, or none."""
+    parts = layout.values if isinstance(layout, ast.JoinedStr) else []
+    return all(isinstance(part, ast.Constant) and not str(part.value).endswith("c") for part in parts)
 
 
 def _is_float(node: ast.AST) -> bool:

@@ -63,8 +63,11 @@ WALKS, WALKS_S = Walks(behaviours=10, depth=30, swarm=True), 3.0
 EARLY_STEPS, LATE_STEPS = 1_500, 10_000
 """The budget for simulating each larger cluster: before a proof, and after it has failed."""
 
-LATE_S = 45.0
-"""Time limit for all simulations after a failed proof. The steps of a protocol that floods its network are slow."""
+LATE_S, LATE_SHARE = 45.0, 0.5
+"""Limits for all simulations after a failed proof: their seconds, or their part of what is left of the timeout.
+
+The steps of a protocol that floods its network are slow. If they used up the timeout, the report would blame that.
+"""
 
 DETOUR_S, DETOUR_SHARE = 120.0, 0.5
 """Limits for a proof for any size that stands in for one size: its seconds, and its part of the timeout."""
@@ -266,7 +269,8 @@ class _ClusterProver:
         is_complete = best is not None and self._proved_goals(best[1]).issuperset(self._goals)
         violation = None if is_complete else self._find_real_violation({})
         if violation is None and not is_complete and self._refusal is None:
-            with self._session.time_limit(None if self._session.timeout_s else LATE_S, "simulating"):
+            seconds = None if self._session.timeout_s else LATE_S
+            with self._session.time_share(LATE_SHARE), self._session.time_limit(seconds, "simulating"):
                 violation = self._find_larger_violation(LATE_STEPS)
         if violation is None and best is None and self._refusal is not None:
             raise self._refusal

@@ -264,7 +264,7 @@ def _explain(changed: Sequence[str], *, is_admitted: bool) -> str:
     parts = ", or ".join(dict.fromkeys(changed))
     if is_admitted:
         return f"No simulated run has such a state. The lemmas say too little about {parts}"
-    return f"No simulated run has such a state. It arose from a change to {parts}, and no lemma rules out the consequences"
+    return f"No simulated run has such a state. It is a few steps after one in which the lemmas say too little about {parts}"
 
 
 def _report(

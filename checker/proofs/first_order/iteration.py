@@ -335,7 +335,7 @@ def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
     initial = Items(tuple(m.value(value, env) for value in node.initial))
     too_long = Unsupported(
         "a loop whose number of iterations depends on the state",
-        "Write a `for` loop over the collection, and empty the collection afterwards if necessary.",
+        "Write a comprehension, or a `for` loop over the collection that does not end early.",
         at=node.at,
     )
     with nullcontext() if node.until is None else limiting_work(MAX_LOOP_WORK, too_long):

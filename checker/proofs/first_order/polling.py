@@ -28,7 +28,7 @@ def polling(out_of_budget: Callable[[], str]) -> Iterator[None]:
 
 @contextmanager
 def limiting_work(junctions: int, error: Exception) -> Iterator[None]:
-    """Raise an error once the block has built about this many junctions. Unlike a time, that is the same on any machine."""
+    """Raise an error once the block has built about this many junctions. Unlike a time, that ignores the machine's speed."""
     outer, checks = _out_of_budget.get(), count()
 
     def out_of_budget() -> str:

@@ -7,6 +7,7 @@ A constant that equals a term is replaced by that term.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
 
 from checker.proofs.first_order.logic import (
     FALSE,
@@ -22,6 +23,7 @@ from checker.proofs.first_order.logic import (
     disj,
     exists,
     forall,
+    fresh,
     neg,
     open_quantifier,
     parts,
@@ -82,20 +84,23 @@ def _swap_sides(equality: Atom) -> Atom:
 
 def assume_atoms(formula: Formula, known: frozenset[Formula]) -> Formula:
     """Simplify a formula, replacing the ground atoms in `known` by TRUE and their negations by FALSE."""
-    match formula:
-        case Atom():
-            return TRUE if formula in known else FALSE if neg(formula) in known else formula
-        case Junction(every=every):
-            simplified = [assume_atoms(part, known) for part in formula.parts]
-            return formula if tuple(simplified) == formula.parts else (conj if every else disj)(simplified)
-        case Quantified(every=every):
-            body = assume_atoms(formula.body, known)
-            if body == formula.body:
-                return formula
-            variables, _ = open_quantifier(formula)
-            names = dict(zip(formula.variables, variables, strict=True))
-            return (forall if every else exists)(variables, substitute(body, names))
-    raise TypeError(formula)
+
+    @cache  # a formula may share its parts, and be exponentially larger as a tree
+    def visit(part: Formula) -> Formula:
+        match part:
+            case Atom():
+                return TRUE if part in known else FALSE if neg(part) in known else part
+            case Junction(every=every):
+                simplified = tuple(map(visit, part.parts))
+                return part if simplified == part.parts else (conj if every else disj)(simplified)
+            case Quantified(every=every):
+                if (body := visit(part.body)) == part.body:
+                    return part
+                names = {variable: fresh(variable.sort) for variable in part.variables}
+                return (forall if every else exists)(names.values(), substitute(body, names))
+        raise TypeError(part)
+
+    return visit(formula)
 
 
 def _is_implied(formula: Formula, atoms: frozenset[Formula]) -> bool:

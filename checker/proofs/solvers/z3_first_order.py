@@ -18,7 +18,10 @@ from checker.proofs.solvers.deadlines import SolverThread, Stopwatch
 from checker.proofs.solvers.solver import Status
 from checker.proofs.solvers.z3_library import Address, Z3Error, library
 
-_REASONS = {"canceled": "it has used up its steps", "(incomplete quantifiers)": "the lemmas led nowhere"}
+_REASONS = {
+    "canceled": "it has used up its steps",
+    "(incomplete quantifiers)": "it has applied every lemma, and they are not enough",
+}
 
 
 @frozen
