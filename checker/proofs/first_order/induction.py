@@ -365,6 +365,7 @@ class InductionProver:
     def _try_harder(self, result: InductionResult, claim: Claim, guess: Set[str]) -> ClaimProof | None:
         """Make longer attempts without the derived lemmas that nothing has needed. A claim may be hard, yet need little."""
         assert self._adviser is not None
+        efforts: Sequence[Effort]
         if claim.conjunct in self._optional:
             conditions, efforts = self._conditions(result, claim, guess=guess)[:1], QUICK
         elif self._adviser.is_draft:
