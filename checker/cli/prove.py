@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import atexit
+import gc
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -157,6 +159,7 @@ def command(
             progress=watch.sink,
             stopped=watch.stopped,
         )
+    atexit.register(gc.freeze)  # collecting the formulas at exit would take seconds
     code = destination.write(result)
     if save_lemmas is not None:
         click.echo(_save_lemmas(model, result, Path(save_lemmas)), err=True)
