@@ -151,7 +151,7 @@ def constants(claims: Claims, name: str, action: str) -> int:
     """The most constants in a question about a conjunct and an action."""
     asked = claims.initially(name) if action == INITIAL else claims.preserved(name, action)
     most = 0
-    for claim in asked:
+    for claim in (case for whole in asked for case in whole.split()):
         found = simplify((claim.violation,))
         assert not any(isinstance(one, Quantified) and not one.every for one in found)
         most = max(most, len(frozenset().union(*(one.free for one in found))))

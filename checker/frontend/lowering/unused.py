@@ -32,6 +32,7 @@ from checker.lang.source import code_node, module_tree, nodes_in
 
 _NUMERIC = frozenset({"abs", "float", "int", "max", "min", "round"})
 _CONVERSIONS = frozenset({"float", "repr", "round", "str", "type"})
+_NEVER_NONE = _NUMERIC | _CONVERSIONS | {"len", "range"}
 
 _NUMERIC_ARITIES = {"abs": 1, "max": 2, "min": 2, "monotonic": 0, "random": 0, "time": 0, "uniform": 2}
 _TOTAL = (ast.Constant, ast.Name, ast.Tuple, ast.List, ast.IfExp, ast.BoolOp, ast.JoinedStr)
@@ -138,25 +139,19 @@ class _Checks:
             case ast.BinOp(_, operator):
                 return isinstance(operator, _CHECK_CLASSES)
             case ast.Compare(left, [ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE()], [right]):
-                return self._is_scalar(left) or self._is_scalar(
-                    right
-                )  # tuples compare only some of their items
+                # Whether two tuples can be ordered depends on where they first differ.
+                return self._is_scalar(left) or self._is_scalar(right)
             case ast.Subscript(_, ast.Slice(step=step)):
                 return step is None or not self._may_differ(step)
             case ast.JoinedStr(parts):
                 return all(is_plain_format(getattr(part, "format_spec", None)) for part in parts)
             case ast.Call(ast.Name("min" | "max"), [_, _, *_] as arguments):
                 return any(map(self._is_scalar, arguments))
-            case ast.Call(ast.Name("float" | "int"), arguments, keywords):
-                return (
-                    len(arguments) == 1
-                    and not keywords
-                    and (self._varies(node) or self._is_number(arguments[0]))
-                )
+            case ast.Call(ast.Name("float" | "int"), [argument, *base], keywords):
+                return not (base or keywords) and (self._varies(argument) or self._is_number(argument))
             case ast.Call(ast.Name(name)):
-                return name in (*_NUMERIC, *_CONVERSIONS, "len", "range", self.assigned) or self._is_number(
-                    node
-                )
+                callee = getattr(self.b.globals.namespace.get(name), "__name__", name)
+                return name == self.assigned or callee in (*_NEVER_NONE, *_NUMERIC_ARITIES)
             case ast.Call(ast.Attribute(ast.Name("self"), "every")):
                 return True
         return isinstance(node, _CHECK_CLASSES)
@@ -165,17 +160,11 @@ class _Checks:
         return self._varies(divisor) or self._is_given(divisor) or not self._may_differ(divisor)
 
     def _is_scalar(self, node: ast.expr) -> bool:
-        return (
-            self._is_number(node)
-            or self._is_text(node)
-            or self._class(node) is bool
-            or not self._may_be_sequence(node)
-        )
-
-    def _may_be_sequence(self, node: ast.expr) -> bool:
+        """True for a value that is known to be neither a tuple nor a list."""
+        if self._is_number(node) or self._is_text(node) or ast.unparse(node) == self.b.setting.identity:
+            return True
         cls = self._class(node)
-        is_identity = isinstance(node, ast.Name) and node.id == self.b.setting.identity
-        return not is_identity and (cls is None or cls is object or issubclass(cls, tuple | list))
+        return cls is not None and cls is not object and not issubclass(cls, tuple | list)
 
     def _is_total(self, node: ast.AST) -> bool:
         """True if an operation is known to raise nothing but the errors that `_own_errors` tests for."""
@@ -325,9 +314,7 @@ class _Checks:
                 yield from self._operand(text)
             case ast.Call(ast.Name("min" | "max"), [_]):
                 yield from [ast.unparse(node)] if self._require(node) else []
-            case ast.Call(ast.Name("range"), [_, _, step]) if not getattr(
-                step, "value", None
-            ) or self._may_differ(step):
+            case ast.Call(ast.Name("range"), [_, _, step]) if self._may_differ(step):
                 yield from self._under("if {} == 0", step, ["raise ValueError('the step of a range is 0')"])
             case ast.Call(ast.Name(name), arguments) if name in (*_NUMERIC, "range"):
                 yield from (line for argument in arguments for line in self._operand(argument))
@@ -554,14 +541,7 @@ class _Checks:
                 return name != UNKNOWN and (name in names or name == self.b.setting.identity)
             case ast.IfExp(_, body, other):
                 return self._is_fixed(body, seen) and self._is_fixed(other, seen)
-            case ast.Call(ast.Name(name)) if name in (
-                *_NUMERIC,
-                *_CONVERSIONS,
-                *names.impure,
-                "len",
-                "range",
-                "sum",
-            ):
+            case ast.Call(ast.Name(name)) if name in (*_NEVER_NONE, *names.impure, "sum"):
                 return True
             case ast.Call(ast.Attribute(ast.Name("self"), "every")):
                 return True

@@ -104,11 +104,8 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
         notes = [Diagnostic(NoteCode.LEMMA_SEARCH_INCOMPLETE, text, problem.at)] if is_derived else []
     with session.time_limit(ONE_SIZE_S if is_derived and not session.timeout_s else None, "proving one size"):
         result = _prove_one_size(request, session)
-    return (
-        result
-        if result.violated or result.verdict.evidence in _PROVED
-        else evolve(result, notes=(*result.notes, *notes))
-    )
+    is_decided = result.violated or result.verdict.evidence in _PROVED
+    return result if is_decided else evolve(result, notes=(*result.notes, *notes))
 
 
 def _prove_by_detour(request: ProofRequest, session: Session) -> Result | None:

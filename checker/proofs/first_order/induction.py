@@ -194,10 +194,10 @@ class InductionProver:
         seen = set(worklist)
         while worklist:
             name = worklist.pop(0)
-            if name not in result.invariant:
-                continue
-            self._check_conjunct(result, name)
-            gc.collect(0)  # only the new objects, because the caches keep millions of formulas
+            if name in result.invariant:
+                self._check_conjunct(result, name)
+                gc.collect(0)  # only the new objects, because the caches keep millions of formulas
+            # What a dropped goal has assumed is reported too, so its proofs must stay valid.
             assumed = self._dependencies(result, name) - seen
             dependencies = [other for other in result.invariant if other in assumed]
             worklist += dependencies
@@ -205,10 +205,10 @@ class InductionProver:
         return len(result.undecided) != before
 
     def _dependency_closure(self, result: InductionResult, goals: Sequence[str]) -> set[str]:
-        """Return the goals and their transitive dependencies."""
+        """Return the goals, and their transitive dependencies that have not been dropped."""
         reached, worklist = set(goals), list(goals)
         while worklist:
-            new = self._dependencies(result, worklist.pop()) - reached
+            new = self._dependencies(result, worklist.pop()).intersection(result.invariant) - reached
             reached |= new
             worklist += new
         return reached
