@@ -1,4 +1,7 @@
-"""Warns if a proof for any size keeps a `SearchBound` or a limit on what clients send, which a running system lacks."""
+"""Warns if a proof for any size keeps a `SearchBound` or a limit on what clients send, which a running system lacks.
+
+It also warns if the proof assumes that a float does not overflow.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +11,7 @@ from checker.checking.plan.larger_instances import list_search_bounds
 from checker.compiler.opaque_strings import find_inspection
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place
+from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED, SMALLEST_INT, may_send_negatives
 from checker.lang.cluster import Cluster
 from checker.result.diagnostics import Diagnostic, WarningCode
@@ -22,6 +26,9 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
     )
     if proof is None or result.violated or not is_general:
         return
+    for at in () if (lowering := lowering_of(model)) is None else lowering.powers:
+        text = f"the proof assumes that the power at {format_place(at)} fits in a float, which an exponent over 1,000 may not."
+        yield Diagnostic(WarningCode.CLAIM_NOT_PROVED, text, at)
     kinds = {kind for _, _, kind in getattr(model, SAMPLED, ())}
     reasons = dict.fromkeys(
         list_search_bounds(type(model)),

@@ -257,6 +257,16 @@ def test_a_timeout_needs_a_positive_constant(seconds, tmp_path):
     assert is_proved(load(text, tmp_path).Program()) is (seconds > 0)
 
 
+@pytest.mark.parametrize(("passes", "warnings"), [("3", 0), ("self.claimed + 3", 1)])
+def test_a_backoff_that_may_overflow_gets_a_warning_at_its_line(passes, warnings, tmp_path):
+    text = hide(
+        "", f"for attempt in range({passes}):\n    print(0.1 * 2**attempt)", is_process=True, threshold=1
+    )
+    result = prove_model(load(text, tmp_path).Program(), any_size=True, method="induction", deadlock=False)
+    assert result.verdict.evidence is Evidence.PROVED_ANY
+    assert sum("fits in a float" in each and each.at is not None for each in result.warnings) == warnings
+
+
 def test_a_task_that_reads_the_state_when_it_is_created_is_an_assumption(tmp_path):
     model = load(hide(*PROCESSES["early_read"], is_process=True), tmp_path).Program()
     (reason,) = restart_if_outgrown(lambda: list(find_assumptions(declare(model))))()

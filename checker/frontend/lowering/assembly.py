@@ -364,6 +364,7 @@ class _Assembly:
             unchecked=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.unchecked)),
             task_inputs=tuple(pair for writer in self.writers for pair in writer.builder.task_inputs),
             delays=tuple(each for writer in self.writers for each in writer.builder.delays),
+            powers=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.powers)),
             doubtful=tuple(find_doubtful([writer.builder for writer in self.writers])),
             lost_reads=tuple(
                 dict.fromkeys(at for writer in self.writers for at in writer.builder.lost_reads)

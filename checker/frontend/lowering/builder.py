@@ -219,6 +219,7 @@ class Builder(ABC):
         self.discarded: list[Location] = []
         self.task_inputs: list[tuple[str, Location]] = []
         self.delays: list[tuple[str, Location]] = []
+        self.powers: list[Location] = []
         self.doubtful: list[Location] = []
         self.inlinings: set[tuple[Location, Hashable]] = set()
         self.lost_reads: list[Location] = []

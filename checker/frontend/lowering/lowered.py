@@ -177,6 +177,7 @@ class Lowering:
     `task_inputs` are the variables whose values a task takes over when it is created, each with its `gather`.
     `lost_reads` may read an attribute of an exception that a process has put into the state.
     `delays` are the constants that a timeout needs to be positive, and that no step can test because they are floats.
+    `powers` are left out, and their exponents may grow until a float overflows.
     `positions` is keyed by frame class, and `lemma_methods` are the methods of the state that take their names.
     """
 
@@ -203,6 +204,7 @@ class Lowering:
     doubtful: tuple[Location, ...] = ()
     lost_reads: tuple[Location, ...] = ()
     delays: tuple[tuple[str, Location], ...] = ()
+    powers: tuple[Location, ...] = ()
 
 
 def lowering_of(model: object) -> Lowering | None:

@@ -14,7 +14,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from textwrap import indent
-from typing import Any, Literal, get_args, get_origin
+from typing import Any, Literal, TypeGuard, get_args, get_origin
 
 from checker.frontend.lowering import support
 from checker.frontend.lowering.analysis import Analysis
@@ -65,11 +65,15 @@ def find_doubtful(builders: list[Builder]) -> Iterator[Location]:
         yield from (at for at in b.discarded if copies[at] > 1 or _has_branch(at))
 
 
-def _has_branch(at: Location) -> bool:
-    """True unless a line belongs to one statement or header, which evaluates all of its expressions."""
+def _list_nodes_at(at: Location) -> list[ast.AST]:
     tree = module_tree(at.file)
     nodes = nodes_in(tree, ast.AST) if tree else ()
-    here = [n for n in nodes if getattr(n, "lineno", 0) <= at.line <= getattr(n, "end_lineno", 0)]
+    return [n for n in nodes if getattr(n, "lineno", 0) <= at.line <= getattr(n, "end_lineno", 0)]
+
+
+def _has_branch(at: Location) -> bool:
+    """True unless a line belongs to one statement or header, which evaluates all of its expressions."""
+    here = _list_nodes_at(at)
     starts = [n for n in here if isinstance(n, ast.stmt | ast.ExceptHandler) and n.lineno == at.line]
     parts = (part for n in here if isinstance(n, ast.expr | ast.Assert | ast.pattern) for part in ast.walk(n))
     return (
@@ -77,6 +81,22 @@ def _has_branch(at: Location) -> bool:
         or len(starts) > 1
         or any(isinstance(p, _BRANCHES) or getattr(p, "ops", ())[1:] for p in parts)
     )
+
+
+def _has_counted_exponents(at: Location) -> bool:
+    """True if the exponents in a line read only the variables of enclosing loops over a `range` of literals."""
+    here = _list_nodes_at(at)
+    counters = {
+        ast.unparse(loop.target)
+        for loop in here
+        if isinstance(loop, ast.For) and re.fullmatch(r"range\([\d, ]+\)", ast.unparse(loop.iter))
+    }
+    exponents = [ast.unparse(node.right) for node in here if _is_power(node)]
+    return bool(exponents) and all(names_in(code) <= counters for code in exponents)
+
+
+def _is_power(node: ast.AST) -> TypeGuard[ast.BinOp]:
+    return isinstance(node, ast.BinOp) and isinstance(node.op, ast.Pow)
 
 
 class _Checks:
@@ -119,9 +139,12 @@ class _Checks:
             self.b.doubtful.append(operation.at)
 
     def _record_doubt(self, node: ast.expr) -> None:
+        at = self.operations[self.index].at
         for part in (each for each in ast.walk(node) if isinstance(each, ast.expr)):
             if not self._is_covered(part) and self._may_differ(part):
-                self.b.doubtful.append(self.operations[self.index].at)
+                self.b.doubtful.append(at)
+            if _is_power(part) and self._may_differ(part.right) and not _has_counted_exponents(at):
+                self.b.powers.append(at)
 
     def _is_covered(self, node: ast.expr) -> bool:
         """True if each error of an operation is tested by `_own_errors`, or depends only on the classes of its operands."""

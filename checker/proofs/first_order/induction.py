@@ -137,7 +137,7 @@ class InductionProver:
         self._needed: set[str] = set()
         """The optional conjuncts that some proof has assumed."""
         self._current_efforts = efforts[0]
-        self._encode_claims = cache(lambda name, action: list(self._claims(name, action)))
+        self._claims_for = cache(lambda name, action: list(self._claims(name, action)))
         self._cases: dict[Claim, list[Claim]] = {}
         """The cases of each claim that was too hard as a whole."""
         self._proofs: dict[Claim, ClaimProof] = {}
@@ -309,7 +309,7 @@ class InductionProver:
         for action in self._list_actions(name):
             if (name, action) in result.proved and self._is_still_valid(result, result.proved[name, action]):
                 continue
-            (claims, reason), proved = self._claims_for(name, action), []
+            (claims, reason), proved = self._encode_claims(name, action), []
             guess = self.guesses.get((name, action))
             with closing(
                 self._prove_claims(result, claims, useful if guess is None else guess, efforts)
@@ -398,11 +398,11 @@ class InductionProver:
         result.undecided[name] = f"{self.session.title(action) or 'the initial states'}: {reason}"
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
-    def _claims_for(self, name: str, action: str) -> tuple[list[Claim], str]:
+    def _encode_claims(self, name: str, action: str) -> tuple[list[Claim], str]:
         """Return the claims for one conjunct and action, and an error message if they cannot be encoded."""
         try:
             with polling(self.session.out_of_budget):
-                return self._encode_claims(name, action), ""
+                return self._claims_for(name, action), ""
         except OutOfBudget as spent:
             return [], spent.reason
         except Unsupported as error:
