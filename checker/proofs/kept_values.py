@@ -26,9 +26,9 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
     )
     if proof is None or result.violated or not is_general:
         return
-    for at in () if (lowering := lowering_of(model)) is None else lowering.powers:
-        text = f"the proof assumes that the power at {format_place(at)} fits in a float, which an exponent over 1,000 may not."
-        yield Diagnostic(WarningCode.CLAIM_NOT_PROVED, text, at)
+    for power in () if (lowering := lowering_of(model)) is None else lowering.powers:
+        text = f"the proof assumes that the power at {format_place(power)} fits in a float, which an exponent over 1,000 may not."
+        yield Diagnostic(WarningCode.CLAIM_NOT_PROVED, text, power)
     kinds = {kind for _, _, kind in getattr(model, SAMPLED, ())}
     reasons = dict.fromkeys(
         list_search_bounds(type(model)),
