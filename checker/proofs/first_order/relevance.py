@@ -47,16 +47,6 @@ def select_related(assumed: Hypotheses, claim: Formula, ranks: Mapping[str, Rank
     yield assumed
 
 
-def select_overlapping(assumed: Hypotheses, claim: Formula) -> Hypotheses:
-    """Return the hypotheses that share a symbol with a claim, and have at most a few others."""
-    known = _state_symbols(claim)
-    return {
-        name: formula
-        for name, formula in assumed.items()
-        if not known.isdisjoint(own := _state_symbols(formula)) and len(own - known) <= 4
-    }
-
-
 def select_by_depth(assumed: Hypotheses) -> Iterator[Hypotheses]:
     """Yield the hypotheses without quantifier alternation, then also those with one, and so on."""
     for depth in sorted({0, *map(alternation_depth, assumed.values())}):
