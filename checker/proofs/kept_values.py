@@ -22,7 +22,9 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
     """Yield a warning for each such limit."""
     model, proof = declaration.model, result.proof
     is_general = any(
-        prop.verdict.evidence is Evidence.PROVED_ANY for prop in result.properties if prop.kind != "lemma"
+        prop.verdict.evidence is Evidence.PROVED_ANY
+        for prop in result.properties
+        if prop.kind != "lemma" or result.holds
     )
     if proof is None or result.violated or not is_general:
         return
