@@ -144,8 +144,10 @@ def _as_record(cls: type[Any], method: str, replies: Sequence[type[Any]]) -> typ
         "Object"
     ]
     record.__name__ = cls.__name__
-    if not attrs.has(cls):
-        _declare_fields(record, cls)
+    fields = () if attrs.has(cls) else _declare_fields(record, cls)
+    is_equal = " and ".join(f"self.{name} == other.{name}" for name in fields) or "self == other"
+    text = f"def _equals(self, other):\n    return {is_equal}\n"
+    record._equals = _execute(text, cls, source.at_class(cls))["_equals"]
     try:
         record()
     except TypeError as error:
@@ -153,8 +155,11 @@ def _as_record(cls: type[Any], method: str, replies: Sequence[type[Any]]) -> typ
     return record
 
 
-def _declare_fields(record: type[Any], cls: type[Any]) -> None:
-    """Make fields of the class attributes. Two states may merge only if every attribute is equal."""
+def _declare_fields(record: type[Any], cls: type[Any]) -> Sequence[str]:
+    """Make fields of the class attributes, and return their names if they are the whole state.
+
+    Two states may merge only if every attribute is equal.
+    """
     values = {name: value for base in reversed(cls.__mro__[:-1]) for name, value in vars(base).items()}
     known = (
         {each.name: each.compare for each in dataclasses.fields(cls)} if dataclasses.is_dataclass(cls) else {}
@@ -179,8 +184,9 @@ def _declare_fields(record: type[Any], cls: type[Any]) -> None:
             name for method in values.values() if isfunction(method) for name in source.list_assigned(method)
         }
         if assigned <= {*fields, *known} and all(known.values()):
-            return
+            return [each.name for each in dataclasses.fields(record)]
     type.__setattr__(record, "__eq__", lambda self, other: vars(self) == vars(other))
+    return ()
 
 
 def without_consistency_models(model: Any) -> Any:
@@ -195,6 +201,11 @@ def without_consistency_models(model: Any) -> Any:
 
 _serial = itertools.count(1)
 _GENERATED, _REMOVED = "__quorate_monitor__", "__quorate_unanswered__"
+
+
+def is_monitor(method: object) -> bool:
+    """True for a method that was generated to record the operations."""
+    return hasattr(method, _GENERATED)
 
 
 def add_monitor(cls: type[Any]) -> None:

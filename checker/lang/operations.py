@@ -2,7 +2,8 @@
 
 This generalises the monitor of `specs.consistency.clients` from a store to any class. It is written in the
 specification language, so a search compiles it. `state._take(request)` returns a new state of the sequential class and
-the reply. An operation without a reply may take effect at any time after it began, or never.
+the reply. `state._equals(other)` compares field by field, since `==` does not compile for a record that holds a dict.
+An operation without a reply may take effect at any time after it began, or never.
 """
 
 from __future__ import annotations
@@ -17,6 +18,9 @@ else:
     from checker.lang.records import evolve
 
 History = tuple[Operation[Any, Any, Any], ...]
+
+Flags = tuple[bool, ...]
+"""A set of operations, with a flag for each. Compiled code would spend most of its time copying lists of real sets."""
 
 
 def record_request(operations: History, node: Any, request: Any) -> History:
@@ -45,11 +49,24 @@ def find_latest(operations: History, node: Any) -> int:
     return own[-1]
 
 
-def _list_predecessors(operations: History, position: int, in_time: bool) -> frozenset[int]:
+def _with(flags: Flags, position: int) -> Flags:
+    return tuple(flag or index == position for index, flag in enumerate(flags))
+
+
+def _includes(flags: Flags, others: Flags) -> bool:
+    return all(flags[index] for index, flag in enumerate(others) if flag)
+
+
+def _may_follow(operations: History, taken: Flags, position: int, in_time: bool) -> bool:
+    """True if an operation is not among those taken, and all that must precede it are."""
     operation = operations[position]
-    return frozenset(
-        index for index in operation.after if in_time or operations[index].node == operation.node
+    return not taken[position] and all(
+        taken[index] for index in operation.after if in_time or operations[index].node == operation.node
     )
+
+
+def _is_listed(prefix: tuple[Flags, Any], prefixes: list[tuple[Flags, Any]]) -> bool:
+    return any(taken == prefix[0] and state._equals(prefix[1]) for taken, state in prefixes)
 
 
 def has_total_order(operations: History, first: Any, in_time: bool) -> bool:
@@ -58,24 +75,24 @@ def has_total_order(operations: History, first: Any, in_time: bool) -> bool:
     With `in_time` it respects real-time order (linearizability), and otherwise only the order of the requests at each
     node (sequential consistency).
     """
-    answered = frozenset(index for index, operation in enumerate(operations) if operation.replies)
-    start: tuple[frozenset[int], Any] = (frozenset(), first)
+    answered = tuple(len(operation.replies) > 0 for operation in operations)
+    start: tuple[Flags, Any] = (tuple(False for _ in operations), first)
     stack, seen = [start], [start]
     while stack:
         taken, state = stack.pop()
-        if answered <= taken:
+        if _includes(taken, answered):
             return True
         for wanted in (False, True):  # the answered ones are tried first, and the oldest of them
             for index in range(len(operations) - 1, -1, -1):
-                if (index in answered) != wanted or index in taken:
-                    continue
-                if _list_predecessors(operations, index, in_time) <= taken:
+                if answered[index] == wanted and _may_follow(operations, taken, index, in_time):
                     after, reply = state._take(operations[index].request)
                     is_useful = (
-                        all(each == reply for each in operations[index].replies) if wanted else after != state
+                        all(each == reply for each in operations[index].replies)
+                        if wanted
+                        else not after._equals(state)
                     )
-                    prefix = (taken | {index}, after)
-                    if is_useful and prefix not in seen:
+                    prefix = (_with(taken, index), after)
+                    if is_useful and not _is_listed(prefix, seen):
                         stack.append(prefix)
                         seen.append(prefix)
     return False
@@ -87,41 +104,51 @@ def has_causal_order(operations: History, first: Any) -> bool:
     The order includes that of the requests at each node. This is weak causal consistency (Perrin, Mostéfaoui and Jard,
     "Causal consistency: beyond memory", 2016). Fewer predecessors allow more, so only minimal sets are tried.
     """
-    start: frozenset[tuple[int, frozenset[int]]] = frozenset()
+    # The past of an operation has its predecessors and itself. It is empty until the operation is placed.
+    start: tuple[Flags, ...] = tuple(tuple(False for _ in operations) for _ in operations)
     stack, seen = [start], [start]
     while stack:
         pasts = stack.pop()
-        placed = frozenset(index for index, _ in pasts)
-        if all(index in placed for index, operation in enumerate(operations) if operation.replies):
+        if all(pasts[index][index] for index, operation in enumerate(operations) if operation.replies):
             return True
         views = _list_views(operations, pasts, first)
         for index in range(len(operations) - 1, -1, -1):
-            operation, session = operations[index], _list_predecessors(operations, index, False)
-            minimal: list[frozenset[int]] = []
-            for taken, state in views:
-                if index not in placed and session <= taken and not any(past <= taken for past in minimal):
-                    reply = state._take(operation.request)[1]
-                    if all(each == reply for each in operation.replies):
-                        minimal.append(taken)
+            minimal: list[Flags] = []
+            for taken, explained in views:
+                is_possible = explained[index] and not pasts[index][index]
+                if is_possible and not any(_includes(taken, past) for past in minimal):
+                    minimal.append(taken)
             for past in minimal:
-                if pasts | {(index, past)} not in seen:
-                    stack.append(pasts | {(index, past)})
-                    seen.append(pasts | {(index, past)})
+                extended = tuple(
+                    _with(past, index) if other == index else old for other, old in enumerate(pasts)
+                )
+                if extended not in seen:
+                    stack.append(extended)
+                    seen.append(extended)
     return False
 
 
-def _list_views(
-    operations: History, pasts: frozenset[tuple[int, frozenset[int]]], first: Any
-) -> list[tuple[frozenset[int], Any]]:
-    """Return each set of operations that includes their predecessors, with each state after it. Small sets come first."""
-    start: tuple[frozenset[int], Any] = (frozenset(), first)
-    views, position = [start], 0
-    while position < len(views):
-        taken, state = views[position]
-        position += 1
+def _list_views(operations: History, pasts: tuple[Flags, ...], first: Any) -> list[tuple[Flags, Flags]]:
+    """Return each set of operations that includes their predecessors. Small sets come first.
+
+    A set is listed once for each state after it, with the operations whose replies that state explains.
+    """
+    nothing = tuple(False for _ in operations)
+    start: tuple[Flags, Any] = (nothing, first)
+    queue, seen = [start], [start]
+    views: list[tuple[Flags, Flags]] = []
+    while queue:
+        taken, state = queue.pop(0)
+        explained = nothing
         for index, operation in enumerate(operations):
-            if index not in taken and any(other == index and past <= taken for other, past in pasts):
-                view = (taken | {index}, state._take(operation.request)[0])
-                if view not in views:
-                    views.append(view)
+            if _may_follow(operations, taken, index, False):
+                after, reply = state._take(operation.request)
+                if all(each == reply for each in operation.replies):
+                    explained = _with(explained, index)
+                prefix = (_with(taken, index), after)
+                is_next = pasts[index][index] and _includes(prefix[0], pasts[index])
+                if is_next and not _is_listed(prefix, seen):
+                    queue.append(prefix)
+                    seen.append(prefix)
+        views.append((taken, explained))
     return views
