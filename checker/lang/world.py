@@ -98,8 +98,17 @@ Given = Outgoing[N] | Answer[N]
 """An output of a step that can be lost: a message or a reply."""
 
 
-PROOF_FIELDS = frozenset({"sent", "pending", "repeated"})
-"""The sets of packets that replace the network of a `World` in a proof. Only lemmas may read them."""
+@frozen
+class Deadline(Generic[N, M]):
+    """A packet that is delivered before more than this many ticks have passed."""
+
+    shown_as: ClassVar[str] = "{packet} within {ticks}"
+    packet: Packet[N, M]
+    ticks: Annotated[int, Between(0, "max_delay")]
+
+
+PROOF_FIELDS = frozenset({"sent", "pending", "repeated", "deadlines"})
+"""The sets that replace the network of a `World` in a proof. Only lemmas may read them."""
 
 
 @frozen
@@ -135,6 +144,10 @@ class World(Generic[N, S, M, T, R, H]):
         @property
         def repeated(self) -> frozenset[Packet[N, M]]:
             """For lemmas: the packets that were ever sent while they were `pending`."""
+
+        @property
+        def deadlines(self) -> frozenset[Deadline[N, M]]:
+            """For lemmas: the packets that a `max_delay` forces to arrive, each with the `ticks` that are left."""
 
     else:
 

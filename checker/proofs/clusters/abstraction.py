@@ -51,8 +51,15 @@ from checker.lang.types import FiniteType
 from checker.lang.world import PROOF_FIELDS, World
 from checker.lang.wrappers import as_written
 from checker.proofs.clusters.dependence import OPAQUE, Uses, is_antitone, names_world, reads_only_members
-from checker.proofs.clusters.environment import UNRECORDED, PendingNetwork, SentNetwork, always_may_fire
-from checker.proofs.clusters.worlds import PendingWorld, SentWorld
+from checker.proofs.clusters.environment import (
+    DELAYS,
+    UNRECORDED,
+    DeadlineNetwork,
+    PendingNetwork,
+    SentNetwork,
+    always_may_fire,
+)
+from checker.proofs.clusters.worlds import DeadlineWorld, PendingWorld, SentWorld
 from checker.proofs.first_order.free_constants import identifiers_in
 
 AnyCluster = Cluster[Any, Any, Any, Any, Any, Any, Any]
@@ -77,10 +84,14 @@ _ORIGIN = "__quorate_cluster__"
 
 @frozen
 class Precision:
-    """What an abstract model keeps track of. With `consumes`, a delivery removes a packet that was sent only once."""
+    """What an abstract model keeps track of. With `consumes`, a delivery removes a packet that was sent only once.
+
+    With `has_deadlines`, which excludes that, packets obey the `max_delay`.
+    """
 
     consumes: bool = False
     counters: frozenset[str] = frozenset()
+    has_deadlines: bool = False
 
 
 @frozen
@@ -104,6 +115,8 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
     model = cast(AnyCluster, declaration.model)
     assert not (precision.consumes and model.duplicating)
     _require_conditions(declaration)
+    if precision.has_deadlines:
+        _require_deadlines(model, precision)
     marked = marked_methods(type(model))
     unused = {
         name
@@ -143,7 +156,7 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
     excluded |= dict.fromkeys(uncounted, "it reads the number of crashes or requests")
     removed |= uncounted
     ignored = removed & {*_ACTIONS, "may_fire", *(boundary.name for boundary in declaration.boundary)}
-    if isinstance(model, TimedCluster) and model.max_delay is not None:
+    if isinstance(model, TimedCluster) and model.max_delay is not None and not precision.has_deadlines:
         ignored |= {"max_delay"}
     return Abstraction(_derive(model, precision, removed), precision, excluded, ignored, derived)
 
@@ -196,6 +209,8 @@ def _derive_class(cls: type[Any], precision: Precision, removed: frozenset[str])
     network, world = cast(
         Any, (PendingNetwork, PendingWorld) if precision.consumes else (SentNetwork, SentWorld)
     )
+    if precision.has_deadlines:
+        network, world = DeadlineNetwork, DeadlineWorld
     counters = [
         Annotated[int, Between(0, name if name in precision.counters else 0)] for name in sorted(COUNTERS)
     ]
@@ -212,7 +227,7 @@ def _derive_class(cls: type[Any], precision: Precision, removed: frozenset[str])
         ),
     }
     if issubclass(cls, SystemCluster):
-        members |= UNRECORDED
+        members |= UNRECORDED | (DELAYS if precision.has_deadlines else {})
     if "may_fire" in removed:
         members["may_fire"] = always_may_fire
     for name, (function, role) in marked_methods(cls).items():
@@ -251,7 +266,9 @@ def _require_conditions(declaration: Declaration) -> None:
     for name in ("first_sends", LOSE_DISK):
         if any(name in vars(owner) for owner in list_own_classes(cls)):
             raise Unsupported(f"`{name}` is overridden")
-    own = {*dir(PendingNetwork), *(f"_counts_{name}" for name in COUNTERS)} - set(dir(Cluster))
+    own = {*dir(PendingNetwork), *dir(DeadlineNetwork), *(f"_counts_{name}" for name in COUNTERS)} - set(
+        dir(Cluster)
+    )
     for name in dir(cls):
         if (name in own and not name.startswith("__")) or name.endswith(STUTTERING):
             raise Unsupported(f"the prover needs the name `{name}`")
@@ -262,6 +279,16 @@ def _require_conditions(declaration: Declaration) -> None:
                     raise Unsupported(f"`{owner.__name__}.{name}` reads which messages are lost")
         if any(initial.parameters[0].name in parameter.arguments for parameter in initial.parameters):
             raise Unsupported(f"a parameter of `{initial.name}` depends on which messages are lost")
+
+
+def _require_deadlines(model: AnyCluster, precision: Precision) -> None:
+    """Raise Unsupported unless each message that a step sends must arrive in time, if no node crashes."""
+    if not isinstance(model, TimedCluster) or model.max_delay is None:
+        raise Unsupported("a lemma reads `deadlines`, but messages have no `max_delay`")
+    if model.lossy or _is_overridden(type(model), "with_message"):
+        raise Unsupported("a lemma reads `deadlines`, but the network may lose messages")
+    if precision.consumes:
+        raise Unsupported("a lemma reads `deadlines`, which only goes with `sent`")
 
 
 def _require_all_events(declaration: Declaration, derived: Declaration, uses: Set[str]) -> None:

@@ -13,8 +13,8 @@ from checker.lang.cluster import Cluster
 from checker.lang.model import action, one_of
 from checker.lang.protocol import C, CancelTimer, H, M, N, R, Reply, S, Send, SetTimer, Step, T
 from checker.lang.values import Map
-from checker.lang.world import Given, Occurrence, Packet, World
-from checker.proofs.clusters.worlds import PendingWorld, SentWorld
+from checker.lang.world import Deadline, Given, Occurrence, Packet, World
+from checker.proofs.clusters.worlds import DeadlineWorld, PendingWorld, SentWorld
 
 if TYPE_CHECKING:
     from attrs import evolve, frozen
@@ -210,6 +210,48 @@ class PendingNetwork(SentNetwork[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R,
         )
 
 
+@frozen(slots=False)
+class DeadlineNetwork(SentNetwork[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
+    """A cluster whose state is a `DeadlineWorld`. It simulates only a network with a `max_delay` that loses nothing.
+
+    Invariant: for each deadline, a copy of its packet is really in flight, and has waited for `max_delay - ticks` ticks.
+    So where a deadline keeps time from passing, that copy does too. Dropping a deadline is always sound. It is
+    dropped whenever its copy may have left the network: at a delivery of any equal packet, when its sender or receiver
+    crashes, and at a tick while its receiver is down. Without `restarts`, a packet to a crashed node is never in
+    flight. Its deadline is exempt from the invariant, since a deadline stops time only while its receiver is up.
+    """
+
+    if TYPE_CHECKING:
+        max_delay: int
+
+    def _first_world(
+        self,
+        booted: Map[N, S],
+        nodes: Map[N, S],
+        timers: Map[N, frozenset[T]],
+        replies: frozenset[R],
+        packets: frozenset[Packet[N, M]],
+    ) -> World[N, S, M, T, R, H]:
+        history, deadlines = self._first_history(booted), self._deadlines_of(packets)
+        return DeadlineWorld(nodes, timers, frozenset(), 0, 0, replies, history, packets, deadlines)  # type: ignore[return-value]
+
+    def _deadlines_of(self, packets: frozenset[Packet[N, M]]) -> frozenset[Deadline[N, M]]:
+        return frozenset(Deadline(packet, self.max_delay) for packet in packets)
+
+    def without(self, w: Any, packet: Packet[N, M]) -> Any:
+        """Return the world after a packet is delivered."""
+        return evolve(w, deadlines=frozenset(each for each in w.deadlines if each.packet != packet))
+
+    def _with_packets(self, w: Any, me: N, step: Step[S, N, M, T, R]) -> Any:
+        packets = self._packets_of(me, step)
+        return evolve(w, sent=w.sent | packets, deadlines=w.deadlines | self._deadlines_of(packets))
+
+    def crashed(self, w: Any, me: N, node: S) -> Any:
+        """Return the world after node `me` crashes in the state `node`."""
+        kept = frozenset(each for each in w.deadlines if each.packet.sender != me and each.packet.to != me)
+        return super().crashed(evolve(w, deadlines=kept), me, node)
+
+
 def always_may_fire(self: Any, w: Any, node: Any, timer: Any) -> bool:
     """Replaces a `may_fire` that reads an abstract field."""
     return True
@@ -237,3 +279,16 @@ UNRECORDED: dict[str, Any] = {
 
 Each replacement only adds steps: any crash may empty a disk, and messages take any time.
 """
+
+
+def _count_down(self: Any, w: Any) -> Any:
+    if any(each.ticks == 0 and each.packet.to not in w.down for each in w.deadlines):
+        return None
+    left = frozenset(
+        Deadline(each.packet, each.ticks - 1) for each in w.deadlines if each.packet.to not in w.down
+    )
+    return evolve(w, deadlines=left)
+
+
+DELAYS: dict[str, Any] = {"_has_delayed_messages": _allow, "_age_messages": _count_down}
+"""Replaces two of those for a `DeadlineNetwork`, in which messages do not take any time."""

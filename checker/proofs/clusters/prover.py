@@ -278,13 +278,13 @@ class _ClusterProver:
     def _abstractions(self) -> Iterator[tuple[Abstraction, bool]]:
         """Yield the distinct abstractions, those that cover most first, and whether each is the last."""
         fields = _fields_in_lemmas(self._model)
-        if self._model.duplicating or "sent" in fields:
+        if self._model.duplicating or "sent" in fields or fields == {"deadlines"}:
             consuming = [False]
         else:
             consuming = [True] if fields else [False, True]
         try:
             self._session.begin("abstracting the network")
-            coarsest = self._abstract(Precision(consuming[0]))
+            coarsest = self._abstract(Precision(consuming[0], has_deadlines="deadlines" in fields))
         except Unsupported as reason:
             raise SpecError(
                 CODE,
@@ -295,7 +295,7 @@ class _ClusterProver:
         counters = [set(), {"requests"}, {"crashes"}, COUNTERS] if self._any_size else [set(), COUNTERS]
         precisions = list(
             dict.fromkeys(
-                Precision(consumes, coarsest.precision.counters | counted)
+                evolve(coarsest.precision, consumes=consumes, counters=coarsest.precision.counters | counted)
                 for counted, consumes in product(counters, consuming)
             )
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from checker.lang.values import Map
-from checker.lang.world import Packet
+from checker.lang.world import Deadline, Packet
 
 if TYPE_CHECKING:
     from attrs import frozen
@@ -52,6 +52,15 @@ class SentWorld(
     def in_flight(self) -> Any:
         """The packets that may be in flight."""
         return self.sent
+
+
+@frozen
+class DeadlineWorld(
+    SentWorld[N, S, M, T, R, H, Crashes, Requests], Generic[N, S, M, T, R, H, Crashes, Requests]
+):
+    """The network also knows some packets that are really in flight, and how long they may still take."""
+
+    deadlines: frozenset[Deadline[N, M]]
 
 
 @frozen
