@@ -111,6 +111,12 @@ def list_consistency_models(cls: type[Any]) -> dict[str, Consistency]:
     return {name: value for name, value in declared.items() if value is not None}
 
 
+def checks_every_reply(cls: type[Any]) -> bool:
+    """True if a model declares a consistency model, and has no class of reply that this ignores, such as a refusal."""
+    models = list_consistency_models(cls).values()
+    return any(all(map(model.counts, members(type_arguments(cls, Cluster)[R]))) for model in models)
+
+
 def _refuse(cls: type[Any], what: str, instead: str) -> SpecError:
     return SpecError("model/consistency", what, instead=instead, at=source.at_class(cls))
 

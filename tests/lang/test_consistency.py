@@ -24,9 +24,12 @@ from quorate import (
     prove,
 )
 
+from checker.lang.consistency import checks_every_reply
 from checker.lang.world import Operation
+from checker.library.discovery import find
 from checker.tools import history
 from checker.tools.history.declared import check_declared
+from checker.tools.mutate.mutants import mutants_of
 
 
 @dataclass(frozen=True)
@@ -449,3 +452,23 @@ def test_states_are_equal_only_if_all_their_attributes_are(cls):
 def test_too_few_ids_for_the_requests_are_a_warning():
     result = check(Tickets(largest_int=1, duplicating=False), engine="python")
     assert any(each.startswith("clients made only 2 of 3 requests") for each in result.warnings)
+
+
+@pytest.mark.parametrize("spec", ["reference-linearizable-store", "reference-timestamp-store"])
+def test_a_sequential_class_with_a_dict_is_compiled(spec):
+    model = find(spec)(nodes=2, max_in_flight=1, crashes=0)
+    native, python = (check(model, engine=engine) for engine in ("native", "python"))
+    assert native.holds
+    assert native.states.distinct == python.states.distinct
+
+
+def test_the_record_of_operations_is_not_mutated():
+    owners = {mutant.title.partition(".")[0] for mutant in mutants_of(find("reference-retry"))}
+    assert owners == {"Client", "Server"}
+
+
+def test_a_reply_that_the_sequential_class_lacks_is_not_checked():
+    """A running node could give such a reply to the wrong client, so it must not rely on the check."""
+    assert checks_every_reply(find("reference-quorum-register"))
+    assert not checks_every_reply(find("reference-checkpoint-recovery"))  # it also replies `Unknown`
+    assert not checks_every_reply(find("reference-raft"))

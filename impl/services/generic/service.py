@@ -5,7 +5,8 @@ exactly one reply, from its own node. Otherwise a reply may be meant for another
 request caused it: releasing a lock grants it to a client that gave up waiting. Such replies are passed on as
 `Ambiguous`. The number of unanswered requests is durable, because a reply may follow a restart.
 
-None of this is needed if commands and replies carry the same unique id, such as a `RequestId`.
+None of this is needed if commands and replies carry the same unique id, such as a `RequestId`, or if a consistency
+model says that each reply answers the latest request.
 """
 
 from __future__ import annotations

@@ -9,6 +9,7 @@ from typing import Any, Never
 from starlette.routing import Route
 
 from checker.lang import NodeProtocol
+from checker.lang.consistency import checks_every_reply
 from checker.lang.errors import CallError, suggestion
 from checker.lang.hints import type_arguments
 from checker.lang.node_class import list_periods
@@ -76,10 +77,13 @@ def assemble_protocol(
         node = CheckedNode(types, me, config.log, reads_back=reads_back, tick_s=tick_s)
     if ids := RequestIds(types):
         id_of = ids.id_of
+    concurrent = concurrent and id_of is not None
+    if id_of is None and checks_every_reply(type(find_original(protocol))):
+        id_of = without_ids  # the check has paired each reply with the latest request too
     service = service_class(types, keyed=keyed, id_of=id_of)
 
     def app(host: Host) -> Any:
-        gateway = Gateway(host, service, ids, concurrent=concurrent and id_of is not None)
+        gateway = Gateway(host, service, ids, concurrent=concurrent)
         by_path = {route.path: route for route in (*gateway.routes, *routes(gateway))}
         return application(
             title or f"Quorate {type(protocol).__name__}",
