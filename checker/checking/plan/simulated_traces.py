@@ -69,6 +69,12 @@ class Reporter:
     least: Mapping[str, int]
     free: Collection[str]
     options: CheckOptions
+    shortens: bool = True
+
+    def _shorten(
+        self, instance: Instance, trace: Trace, attempt: Callable[[Trace, Trace], Trace | None]
+    ) -> Trace:
+        return shorten(instance, trace, attempt) if self.shortens else trace
 
     def report(self, violation: Violated) -> Finding:
         """Return the result for a violated invariant or step property."""
@@ -78,7 +84,7 @@ class Reporter:
         trace = confine(attempt, (), violation.trace)
         if trace is None:
             raise Unconfirmed("It depends on when a message is lost.")
-        trace = confine(shorten, focused, trace, attempt)
+        trace = confine(self._shorten, focused, trace, attempt)
         trace = confine(attempt, (), mark_losses(focused, trace)) or trace
         model, trace = fit_constants(
             focused, trace, self.least, lambda each: reproduce(each, name, (), trace)
@@ -120,7 +126,7 @@ class Reporter:
             with suppress(Violated):
                 for _ in range(MAX_SHORTENINGS):
                     if stall := progress.check(
-                        instance, shorten(instance, attempt((), start) or start, attempt)
+                        instance, self._shorten(instance, attempt((), start) or start, attempt)
                     ):
                         return stall
                     schedules.append(progress.schedule)

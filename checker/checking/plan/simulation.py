@@ -82,7 +82,8 @@ class _Subject:
 class Simulation:
     """Simulates a model for the named invariants and for `goals`. It may change the constants that are `free`.
 
-    A counterexample that needs more crashes than the spec declares is only a note.
+    A counterexample that needs more crashes than the spec declares is only a note. A caller that shows no trace
+    saves most of the time with `shortens=False`.
     """
 
     def __init__(
@@ -92,7 +93,10 @@ class Simulation:
         goals: Mapping[str, Goal],
         options: CheckOptions,
         free: bool | Collection[str],
+        *,
+        shortens: bool = True,
     ) -> None:
+        self._shortens = shortens
         self._model, self._names, self._goals, self._options = model, names, dict(goals), options
         self._free, self._meter = list_free(model, free), options.start_meter()
         self._meter.walking = True
@@ -125,7 +129,7 @@ class Simulation:
             if spent < steps * (suspicion if is_suspect else 1):
                 finder = min(active, key=lambda each: each.runs.cost / each.share)
                 if (result := self._run_once(finder, is_suspect=is_suspect)) is not None:
-                    return self._reduce_nodes(finder, result)
+                    return self._reduce_nodes(finder, result) if self._shortens else result
             elif raising and raising.runs.error:
                 result = self._examine(raising, raising.runs.error)
             else:
@@ -386,7 +390,7 @@ class Simulation:
         least = {
             name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *self._bounds.uses)
         }
-        return Reporter(self._model, subject.runs.instance, least, self._free, self._options)
+        return Reporter(self._model, subject.runs.instance, least, self._free, self._options, self._shortens)
 
     def _warn_of_broken_proof(self, subject: _Subject) -> None:
         broken, instance = subject.runs.broken, subject.runs.instance

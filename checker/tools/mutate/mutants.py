@@ -30,6 +30,7 @@ from checker.frontend.methods import (
 from checker.frontend.owners import is_spec_code
 from checker.frontend.per_class import once_per_class
 from checker.lang import source
+from checker.lang.consistency import is_monitor
 from checker.lang.errors import Location, SpecError
 from checker.lang.former_names import Renamed, declared_name
 from checker.lang.hints import durability, members, type_arguments
@@ -316,7 +317,9 @@ class _MethodGroups:
         self._called: dict[Method, set[Method]] = {}
         own = {*steps_of(cls)}.intersection(methods_reached(cls, self.roots, hidden))
         self.steps = [
-            method for method in self.every if method in own and not is_generated_cluster(method.owner)
+            method
+            for method in self.every
+            if method in own and not (is_generated_cluster(method.owner) or is_monitor(method.function))
         ]
 
     def called(self, method: Method) -> set[Method]:

@@ -31,6 +31,7 @@ from checker.lang.errors import InternalError, QuorateError, SpecError
 from checker.lang.former_names import declared_names
 from checker.lang.goals import list_applicable_goals
 from checker.lang.model import Model, constants_of
+from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import StopReason
 from checker.result.mutation import Fate, MutantResult
 from checker.result.result import Result
@@ -243,7 +244,9 @@ def simulate(
     invariants = names or [prop.name for prop in declare_written(model).properties]
     options = CheckOptions(properties=invariants, budget=Budget(timeout_s=budget.left_s), stopped=watchdog)
     goals = {name: goal for name, goal in goals.items() if not names or name in names}
-    simulation = Simulation(model, invariants, goals, options, constants_of(model))
+    simulation = Simulation(
+        model, invariants, goals, options, constants_of(model), shortens=not parts_of(type(model))
+    )
     with suppress(OutOfBudget):
         return watchdog.run(lambda: simulation.run(MUTANT_STEPS))
     return None
