@@ -87,7 +87,7 @@ def _is_opaque(parent: Any, child: ast.expr, kinds: list[FiniteType]) -> bool:
             return False
         case ast.Call(func=ast.Name(name)) if is_string:
             return name in ("isinstance", "str", "print") or not hasattr(builtins, name)
-        case ast.Call():
+        case ast.Call() | ast.Attribute(attr="items" | "keys" | "values"):
             return True
         case ast.Subscript(slice=index) if child is index:
             return True
