@@ -1,10 +1,20 @@
 """Multi-Paxos: one instance of Paxos for each slot of a log, and one phase 1 for all of them.
 
-Source: Leslie Lamport, "Paxos Made Simple", 2001, sections 2.2 and 3. Every server is a proposer, an acceptor and a
-learner. Two things differ from the paper:
+Several servers may propose a command for a slot at the same time, and only one command may be chosen. So proposals
+have numbered ballots. In phase 1, a majority of the acceptors promises a proposer to accept nothing from a lower
+ballot, and reports what it has accepted. In phase 2, the proposer asks them to accept a command. A command is
+chosen once a majority has accepted it in one ballot.
 
-- Servers do not own disjoint ballots. An acceptor promises each ballot once, so only one proposer gets a majority for it.
-- A leader sends each acceptor the slots in order, so a log has no gaps to fill with no-ops.
+The proposer must repeat the reported command with the highest ballot, and is free only if none was reported. Any
+two majorities overlap, so if a command was chosen, or still can be, that is the one that it repeats. One phase 1
+covers all slots, so a stable leader needs one round trip for a command.
+
+Timeouts affect only progress. Messages may be lost and reordered, and servers keep their disks. Every server is a
+proposer, an acceptor and a learner. Unlike in the paper, servers do not own disjoint ballots: an acceptor promises
+each ballot once, so only one proposer gets a majority for it. And a leader sends each acceptor the slots in order,
+so a log has no gaps to fill with no-ops. Left out: snapshots and membership changes.
+
+Source: Leslie Lamport, "Paxos Made Simple", 2001, sections 2.2 and 3.
 """
 
 from dataclasses import dataclass
@@ -104,6 +114,7 @@ class Server(BaseNode, replies=Chosen):
 
     @on_message
     def count_promise(self, m: Promise, acceptor: NodeId) -> None:
+        """A candidate keeps the highest reported proposal of each slot."""
         if m.ballot == self.promised and self.role == "candidate":
             self.promises.add(acceptor)
             self.reported = [

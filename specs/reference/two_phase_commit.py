@@ -1,8 +1,20 @@
 """Two-phase commit with recovery: a transaction commits at every participant, or at none.
 
-Source: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database Systems",
-1987, section 7.4. The coordinator logs only its decisions, and aborts a transaction that it does not remember. A
-participant has one lock, so it votes no while it is prepared for another transaction.
+Any participant may be unable to commit, so none can commit before it knows that all can. In phase 1, a coordinator
+asks each participant to prepare. One that votes yes stores that on disk, and gives up its right to abort. In phase
+2, the coordinator decides: it commits if all have voted yes, and otherwise aborts.
+
+Only the coordinator decides to commit, and its decision is on disk before anyone hears of it. So all participants
+get the same answer, however often they ask. The coordinator logs only its decisions, and aborts a transaction that
+it does not remember. The price is blocking: a participant that has voted yes must keep its lock until it hears the
+decision, even if the coordinator is down.
+
+Timeouts affect only progress. Messages may be lost and reordered, and nodes keep their disks. A participant has one
+lock, so it votes no while it is prepared for another transaction. Left out: the work of the transaction, asking
+other participants for the decision, and forgetting old decisions.
+
+Source: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database
+Systems", 1987, section 7.4.
 """
 
 from dataclasses import dataclass
@@ -129,7 +141,9 @@ class ReferenceTwoPhaseCommit(System[Coordinator | Participant]):
     max_in_flight: int = 2
     transactions: int = 2
 
+    # With all nodes connected, every prepared participant learns the decision.
     unblocks = Goal.reaches(lambda self, w, nodes: self.nobody_is_blocked(w), connected="all")
+    # With all nodes connected, a new transaction commits.
     commits = Goal.answers(where=lambda decision: decision.commit, connected="all")
 
     @always

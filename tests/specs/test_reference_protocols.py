@@ -3,32 +3,41 @@
 from __future__ import annotations
 
 import ast
+import inspect
 import json
 import time
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from quorate import NodeId, Reply, Send
+from quorate import NodeId, Reply, Send, Sequential, check, frozen
 
 from checker.cli.app import group
+from checker.lang.claims import find_claims
+from checker.lang.consistency import list_consistency_models
+from checker.lang.goals import list_goals
 from checker.lang.node_runner import Runners
-from impl.cluster import local
+from checker.library.discovery import find
+from checker.library.references import list_references
 from impl.cluster.client import Client
 from specs.reference import multi_paxos, raft
+from specs.reference.linearizable_store import Store
+from specs.reference.linearizable_store_variants import ReferenceLinearizableStoreReadsLocally
 from tests.conftest import ROOT
+from tests.docs.test_docs import run_page
+from tests.manifest import TABLES
 
 NODES = ("n1", "n2", "n3")
-FILES = {
-    name: ROOT / "specs" / "reference" / f"{name}.py" for name in ("raft", "multi_paxos", "two_phase_commit")
-}
+REFERENCES = {reference.spec: reference for reference in list_references()}
+FILES = {(file := Path(inspect.getfile(find(spec)))).stem: file for spec in REFERENCES}
 
 
 @pytest.mark.parametrize("name", FILES)
 def test_it_is_short_and_imports_only_the_language(name):
     text = FILES[name].read_text()
     nodes = list(ast.walk(ast.parse(text)))
-    assert {node.module for node in nodes if isinstance(node, ast.ImportFrom)} == {
+    assert not any(isinstance(node, ast.Import) for node in nodes)
+    assert {node.module for node in nodes if isinstance(node, ast.ImportFrom)} <= {
         "dataclasses",
         "typing",
         "quorate",
@@ -41,11 +50,49 @@ def test_it_is_short_and_imports_only_the_language(name):
     assert sum(line[:1] not in ("", "#") for line in lines) <= 185
 
 
+@pytest.mark.parametrize("name", FILES)
+def test_its_essay_says_what_is_left_out_and_names_the_source(name):
+    essay = ast.get_docstring(ast.parse(FILES[name].read_text()))
+    assert "Left out: " in " ".join(essay.split())
+    assert essay.split("\n\n")[-1].startswith("Source: ")
+
+
+@pytest.mark.parametrize("spec", REFERENCES)
+def test_each_has_the_same_evidence(spec):
+    cls, reference = find(spec), REFERENCES[spec]
+    model, claims = cls(), [dict(claim) for claim in find_claims(cls)[1]]
+    assert max([model.nodes, *(claim["nodes"] for claim in claims)]) == reference.nodes >= 3
+    assert model.crashes >= 1
+    assert model.lossy or model.max_delay is not None
+    assert list_goals(cls)
+    assert next(iter(list_consistency_models(cls)), None) == reference.unproved
+    (proof,) = [entry for entry in TABLES["any_size"] if entry.get("of", entry["spec"]) == spec]
+    assert {"nodes", "crashes", "max_in_flight"} <= set(proof["any"])
+    assert proof.keys().isdisjoint({"properties", "not_proved", "bounds_left"})
+
+
+def test_the_linearizable_store_with_local_reads_is_still_sequential():
+    @frozen
+    class Weaker(ReferenceLinearizableStoreReadsLocally):
+        linearizable = None
+        sequential = Sequential(Store)
+
+    assert check(Weaker(max_in_flight=1, largest_int=1, requests=3), properties=["sequential"]).holds
+
+
+@pytest.mark.usefixtures("cluster")
+@pytest.mark.parametrize("spec", REFERENCES)
+def test_the_run_on_its_page_keeps_the_guarantee_through_a_kill(spec, tmp_path):
+    text = (ROOT / "docs" / "protocols" / f"{REFERENCES[spec].page}.md").read_text().partition("## Run\n")[2]
+    assert "stop --kill" in text
+    run_page(text, tmp_path)
+
+
 @pytest.fixture
 def cluster(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     yield tmp_path / "cluster"
-    local.stop(tmp_path / "cluster", NODES)
+    CliRunner().invoke(group, ["cluster", "stop"])
 
 
 def run(*arguments):
@@ -85,7 +132,11 @@ def read(cluster, node):
 
 @pytest.mark.parametrize(
     ("name", "log", "count", "index", "first"),
-    [("raft", "log", "commit_index", "index", 1), ("multi_paxos", "accepted", "chosen", "slot", 0)],
+    [
+        ("raft", "log", "commit_index", "index", 1),
+        ("multi_paxos", "accepted", "chosen", "slot", 0),
+        ("zab", "history", "delivered", "index", 0),
+    ],
 )
 def test_a_log_keeps_every_acknowledged_write(cluster, name, log, count, index, first):
     run("cluster", "init", "--service", FILES[name])
@@ -104,6 +155,18 @@ def test_a_log_keeps_every_acknowledged_write(cluster, name, log, count, index, 
         wait_for(lambda node=node: read(cluster, node)[count] > max(written))
         entries = read(cluster, node)[log]
         assert {position: entries[position]["command"]["value"] for position in written} == written
+
+
+def test_a_reply_is_the_answer_although_an_earlier_request_got_none(cluster):
+    """The register has no request ids. Its consistency model says that a reply answers the latest request."""
+    run("cluster", "init", "--service", FILES["quorum_register"])
+    run("cluster", "start")
+    run("cluster", "stop", "--kill", "n2", "n3")
+    result = CliRunner().invoke(group, ["cluster", "request", "--node", "n1", "Write(1)"])
+    assert "accepted, no reply" in result.output
+    run("cluster", "stop", "--kill", "n1")
+    run("cluster", "start")
+    assert submit(cluster, "Write(2)", ["n1"]) == {"value": 2}
 
 
 def test_two_phase_commit_keeps_every_decision(cluster):

@@ -356,6 +356,6 @@ def test_a_copy_of_a_simple_spec_can_be_checked(spec: str, tmp_path: Path) -> No
 
 
 def test_the_list_shows_the_simple_specs_of_a_family_first() -> None:
-    lines = CliRunner().invoke(group, ["list"]).stdout.splitlines()
+    lines = CliRunner().invoke(group, ["list", "--all"]).stdout.splitlines()
     openers = {lines[index + 1].split()[0] for index, line in enumerate(lines) if line.startswith("family ")}
     assert set(SPECS) - openers == {"simple-raft"}  # which follows `simple-paxos`
