@@ -15,15 +15,16 @@ if TYPE_CHECKING:
     from checker.report.text import Section
 
 
-@click.command("list", cls=Command, short_help="List the protocols in the library.")
+@click.command("list", cls=Command, short_help="List the reference implementations, or the whole library.")
 @click.argument("words", nargs=-1, metavar="[WORD]...")
+@click.option("--all", "everything", is_flag=True, help="List every protocol in the library.")
 @click.option(
     "--verbose", is_flag=True, help="Show the constants, properties and variants of every protocol."
 )
-def command(words: tuple[str, ...], verbose: bool) -> None:
-    """List the protocols in the library.
+def command(words: tuple[str, ...], verbose: bool, everything: bool = False) -> None:
+    """List the reference implementations, each of which is one file that is checked, proved and run.
 
-    WORDs filter the list and show details: `quorate list paxos`, or `quorate list locks`. Each WORD must be the start of a
+    WORDs search the whole library and show details: `quorate list paxos`, or `quorate list locks`. Each WORD must be the start of a
     word in a spec's name, family or description. A matching protocol is shown with all its variants. If only variants
     match, only those are shown. If nothing matches, the exit code is 2.
     """
@@ -32,16 +33,43 @@ def command(words: tuple[str, ...], verbose: bool) -> None:
     from checker.library.discovery import library
     from checker.library.search import matches, no_match_error
 
+    stream = reports()
+    if not (everything or verbose or any(words)):
+        Destination().echo(_render_references(width_of(stream), wants_colour(stream)))
+        return
     entries, broken = library()
     selected = matches(entries, words)
     if words and not selected:
         raise broken[0].error if broken else no_match_error(entries, words)
     selected.sort(key=lambda match: (match.entry.family, not match.entry.is_simple))
     render = _render_details if verbose or any(words) else _render_overview
-    stream = reports()
     Destination().echo(render(selected, width_of(stream), wants_colour(stream)))
     if broken:
         raise broken[0].error
+
+
+def _render_references(width: int, colour: bool) -> str:
+    """Format one line for each reference implementation. A narrow terminal gets no subjects."""
+    from checker.library.references import list_references
+    from checker.report.text import render_lines
+    from checker.report.trace import line, wrapped
+
+    rows = [("subject", "spec", "guarantee", "checked", "proved")]
+    for subject, references in groupby(list_references(), lambda reference: reference.subject):
+        for index, each in enumerate(references):
+            proved = "any size*" if each.unproved else "any size"
+            rows.append(("" if index else subject, each.spec, each.guarantee, f"{each.nodes} nodes", proved))
+    columns = [[cell.ljust(max(map(len, column))) for cell in column] for column in zip(*rows, strict=True)]
+    if len("  ".join(column[0] for column in columns)) > width:
+        del columns[0]
+    header, *texts = ("  ".join(cells).rstrip() for cells in zip(*columns, strict=True))
+    footer = (
+        "* The invariants are proved, and the consistency model is checked. All run on real nodes.",
+        "For details, run `quorate show SPEC`. For other specs, run `quorate list --all` or `list WORD`.",
+    )
+    lines = [line(header, "bold"), *map(line, texts), line()]
+    lines += [part for text in footer for part in wrapped(text, width, hang=0)]
+    return render_lines(lines, width=width, colour=colour)
 
 
 def _group_by_family(protocols: Sequence[Match]) -> Iterator[tuple[str, Iterator[Match]]]:
@@ -51,23 +79,29 @@ def _group_by_family(protocols: Sequence[Match]) -> Iterator[tuple[str, Iterator
 
 
 def _render_overview(protocols: Sequence[Match], width: int, colour: bool) -> str:
-    """Format one entry per protocol. A long description wraps within its column."""
+    """Format one entry per protocol, and per variant that a service runs. A long description wraps within its column."""
     from checker.lang.errors import counted
+    from checker.library.manifest import read_table
     from checker.library.search import description
     from checker.report.text import render_lines
     from checker.report.trace import line, wrapped
 
-    column = max((len(match.entry.id) for match in protocols), default=0)
+    deployed = {entry["spec"] for entry in read_table("runs") if "service" in entry}
+    shown = {
+        match.entry.id: [match.entry, *(variant for variant in match.variants if variant.id in deployed)]
+        for match in protocols
+    }
+    column = max((len(entry.id) for entries in shown.values() for entry in entries), default=0)
     lines = []
     for heading, members in _group_by_family(protocols):
         lines.append(line(heading, "bold"))
-        for match in members:
-            text = f"{match.entry.id:<{column}}  {description(match.entry)}"
+        for entry in (entry for match in members for entry in shown[match.entry.id]):
+            text = f"{entry.id:<{column}}  {description(entry)}"
             lines += wrapped(text, width, 2, hang=min(column + 2, width // 2))
     variants = {variant.id for match in protocols for variant in match.variants}
     footer = (
         f"{counted(len(protocols), 'protocol')} with {counted(len(variants), 'variant')}. "
-        "Read the `simple-` ones first. For details, run `quorate list WORD` or `quorate list --verbose`."
+        "Read the family `reference` first. For details, run `quorate list WORD` or `quorate list --verbose`."
     )
     return render_lines([*lines, line(), *wrapped(footer, width, hang=0)], width=width, colour=colour)
 

@@ -117,15 +117,15 @@ def command(
     The properties and lemmas of the spec must be inductive together: the initial states satisfy them, and
     every action preserves them.  If a property is not preserved, the report shows a counterexample to induction.
 
-    SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].
+    SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].  A reference implementation is proved with the
+    lemmas of its second file, unless you pass --save-lemmas.
     """
     from checker.cli.output import Destination, prepare_folder
     from checker.cli.watch import watching_proof
     from checker.library.constants import instantiate
-    from checker.library.discovery import find
 
     _reject_conflicts(method, depth, find_lemmas=find_lemmas, any_size=any_size)
-    model = instantiate(find(spec), constants)
+    model = instantiate(_select_spec(spec, uses_proof=method != "bmc" and save_lemmas is None), constants)
     if any_size and constants:
         _require_free_constants(model, constants)
     destination = Destination(
@@ -164,6 +164,21 @@ def command(
     if save_lemmas is not None:
         click.echo(_save_lemmas(model, result, Path(save_lemmas)), err=True)
     ctx.exit(code)
+
+
+def _select_spec(spec: str, *, uses_proof: bool) -> type[Model[Any]]:
+    """Return the model to prove: for a reference implementation, its subclass that has the lemmas."""
+    from checker.library.discovery import find
+    from checker.library.references import find_proof_file, find_reference_proof, require_proof_of_copy
+
+    if uses_proof and (proof := find_reference_proof(spec)):
+        click.echo(f"Using the lemmas of {proof}", err=True)
+        return find(proof)
+    cls = find(spec)
+    require_proof_of_copy(spec, cls)
+    if uses_proof and (file := find_proof_file(spec)):
+        click.echo(f"To use the lemmas in {file}, prove that file instead.", err=True)
+    return cls
 
 
 def _save_lemmas(model: Model[Any], result: Result, target: Path) -> str:

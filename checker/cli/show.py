@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -34,7 +34,7 @@ MAX_EXPORTED_STATES = 100_000
     help=f"With --graph: refuse a model with more states. [default: 150 for SVG, otherwise {MAX_EXPORTED_STATES:,}]",
 )
 def command(*, spec: str, constants: tuple[str, ...], graph: str | None, max_states: int | None) -> None:
-    """Show the constants of SPEC with their bounds, its state, its actions and its properties."""
+    """Show the constants of SPEC with their bounds, its state, its actions, its properties, its proof and its variants."""
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable
     from checker.cli.streams import wants_colour, width_of
@@ -61,11 +61,33 @@ def command(*, spec: str, constants: tuple[str, ...], graph: str | None, max_sta
     text = render_sections(
         identify(cls),
         declaration.doc,
-        build_sections(declaration),
+        [*build_sections(declaration), *_list_companions(spec, cls)],
         width=width_of(stream),
         colour=wants_colour(stream),
     )
     Destination().echo(text)
+
+
+def _list_companions(spec: str, cls: type[Any]) -> list[Section]:
+    """Return sections with the specs that prove this one, and with its variants."""
+    from checker.library.discovery import list_variants
+    from checker.library.references import find_proof_file, list_proofs, list_references
+    from checker.report.text import Section
+
+    proofs = [*list_proofs(spec), *map(str, filter(None, [find_proof_file(spec)]))]
+    rows = [(name, "has the lemmas") for name in proofs]
+    if any(reference.spec == spec for reference in list_references()):
+        rows.append((f"quorate prove {spec} --any-size", "uses them" if proofs else "derives all lemmas"))
+    variants = [
+        (name, (variant.__doc__ or "").strip().partition("\n")[0])
+        for name, variant in list_variants(spec, cls)
+        if name not in proofs
+    ]
+    return [
+        Section(title, tuple(entries))
+        for title, entries in (("proof", rows), ("variants", variants))
+        if entries
+    ]
 
 
 def write_graph(declaration: Declaration, file: str, max_states: int | None) -> None:

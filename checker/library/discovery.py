@@ -92,13 +92,16 @@ def with_variants(spec: str) -> list[tuple[str, type[Model[Any]]]]:
     Raises the same errors as `find`.
     """
     cls = find(spec)
-    if is_path(spec):
-        file = spec.rpartition(":")[0] if ".py:" in spec else spec
-        models = concrete_models(sys.modules[cls.__module__])
-        others = [(f"{file}:{other.__name__}", other) for other in models if variant_of(other) is cls]
-    else:
-        others = [(entry.id, entry.cls) for entry in library()[0] if entry.variant_of is cls]
-    return [(spec, cls), *others]
+    return [(spec, cls), *list_variants(spec, cls)]
+
+
+def list_variants(spec: str, cls: type[Model[Any]]) -> list[tuple[str, type[Model[Any]]]]:
+    """Return the name and class of each direct variant of `cls`, which was loaded from `spec`."""
+    if not is_path(spec):
+        return [(entry.id, entry.cls) for entry in library()[0] if entry.variant_of is cls]
+    file = spec.rpartition(":")[0] if ".py:" in spec else spec
+    models = concrete_models(sys.modules[cls.__module__])
+    return [(f"{file}:{other.__name__}", other) for other in models if variant_of(other) is cls]
 
 
 def is_path(spec: str) -> bool:

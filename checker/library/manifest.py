@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import tomllib
+from copy import deepcopy
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -32,8 +34,18 @@ class Expected:
 
 def instances() -> list[Expected]:
     """Return all instances in the manifest, in file order."""
-    text = Path(ROOT, "specs", "models.toml").read_text(encoding="utf-8")
-    return [_expected(entry) for entry in tomllib.loads(text)["model"]]
+    return [_expected(entry) for entry in read_table("model")]
+
+
+def read_table(name: str) -> list[dict[str, Any]]:
+    """Return the entries of one of the manifest's tables, in file order."""
+    entries: list[dict[str, Any]] = _parse(Path(ROOT, "specs", "models.toml").read_text(encoding="utf-8"))[
+        name
+    ]
+    return deepcopy(entries)
+
+
+_parse = lru_cache(maxsize=1)(tomllib.loads)
 
 
 def expected_of(spec: str, defaults: dict[str, Any]) -> Expected | None:

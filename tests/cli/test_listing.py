@@ -30,11 +30,24 @@ def test_every_spec_of_the_library_is_listed(quorate: Any) -> None:
     assert "family transactions" not in locks
 
 
-def test_the_overview_describes_each_protocol_in_full(quorate: Any) -> None:
+def test_the_references_fit_one_screen(quorate: Any) -> None:
     lines = quorate("list").stdout.splitlines()
+    references = {
+        entry.id for entry in library()[0] if entry.family == "reference" and entry.variant_of is None
+    }
+    assert len(references) == 18
+    assert references <= {word for line in lines for word in line.split()}
+    assert len(lines) <= 23
+    assert max(map(len, lines)) <= 100
+
+
+def test_the_overview_describes_each_protocol_in_full(quorate: Any) -> None:
+    lines = quorate("list", "--all").stdout.splitlines()
     listed = [line.split()[0] for line in lines if line.startswith("  ") and line[2] != " "]
     protocols = [entry for entry in library()[0] if entry.variant_of is None]
-    assert sorted(listed) == sorted(entry.id for entry in protocols)
+    assert {entry.id for entry in protocols} | {"raft-deployed"} <= set(listed)
+    assert len(set(listed)) == len(listed)
+    assert not {entry.id for entry in library()[0] if entry.broken} & set(listed)
     text = "".join("".join(lines).split())
     assert all("".join(description(entry).split()) in text for entry in protocols)
     assert max(map(len, lines)) <= 100

@@ -59,7 +59,7 @@ def test_what_the_library_prints_is_not_in_list(tmp_path, monkeypatch, quorate):
     (tmp_path / "loud.py").write_text("print('importing')\n")
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr("checker.library.discovery._module_names", lambda: iter(["loud"]))
-    result = quorate("list")
+    result = quorate("list", "--all")
     assert "importing" not in result.stdout
     assert result.stderr == "importing\n"
 
