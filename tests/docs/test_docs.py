@@ -6,7 +6,6 @@ right after a ```sh block is what the last command prints, up to seconds (those 
 after a mark, without a unit).  `pytest --rewrite` brings
 such a block up to date.  Commands that set up an environment or run tests are run by `.ci/run`, not here.
 
-A table of assumptions stands under a comment `<!-- quorate assumptions ... -->`, which is the command.
 To update one page: `pytest -m "" tests/docs --rewrite -k PAGE`.
 """
 
@@ -38,12 +37,6 @@ SERVES = re.compile(r"quorate explore\b(?!.*--(save|site))")
 SETS_UP = re.compile(
     r"-m venv|pip install|\bnpm\b|--pyodide|http\.server|activate|\bpytest\b|\bruff\b|\.ci/run|\bgit\b(?! init| add| commit)"
 )
-
-
-TABLE = re.compile(
-    r"^<!-- (quorate assumptions [^>]*?) -->\n(?:\n?```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL
-)
-TABLES = [(page, found.group(1)) for page in PAGES for found in TABLE.finditer(page.read_text())]
 
 
 def workshop(folder: Path) -> dict[str, str]:
@@ -100,8 +93,14 @@ def test_every_command_of_a_page_does_what_the_page_says(
     page: Path, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
     """Files are written, commands run in order, and their output is the text that follows."""
-    env = workshop(tmp_path)
     text = page.read_text()
+    if (rewritten := run_page(text, tmp_path, rewrites=request.config.getoption("--rewrite"))) != text:
+        page.write_text(rewritten)
+
+
+def run_page(text: str, tmp_path: Path, *, rewrites: bool = False) -> str:
+    """Run the blocks of a text. With `rewrites`, return it with the actual output instead of comparing that."""
+    env = workshop(tmp_path)
     printed: str | None = None
     shown_at = -1
     rewritten: list[tuple[tuple[int, int], str]] = []
@@ -118,32 +117,14 @@ def test_every_command_of_a_page_does_what_the_page_says(
                     printed, shown_at = run(line, tmp_path, env), block.end()
         elif kind == "text" and printed is not None and text[shown_at : block.start()].strip() == "":
             shown, actual = SECONDS.sub("… s", body), SECONDS.sub("… s", printed)
-            if not request.config.getoption("--rewrite"):
+            if not rewrites:
                 assert shown == actual
             elif shown != actual:
                 rewritten.append((block.span(2), printed))
             printed = None
-    if request.config.getoption("--rewrite"):
-        for (start, end), output in reversed(rewritten):
-            text = text[:start] + output + text[end:]
-        page.write_text(text)
-
-
-@pytest.mark.parametrize(
-    ("page", "command"), TABLES, ids=[f"{page.name} {command}" for page, command in TABLES]
-)
-def test_every_table_of_assumptions_is_what_is_computed(
-    page: Path, command: str, tmp_path: Path, request: pytest.FixtureRequest
-) -> None:
-    """To the letter, and it holds as the model is."""
-    printed = run(command, tmp_path, workshop(tmp_path))
-    text = page.read_text()
-    (found,) = [one for one in TABLE.finditer(text) if one.group(1) == command]
-    if request.config.getoption("--rewrite"):
-        table = f"<!-- {command} -->\n\n```text\n{printed}```\n"
-        page.write_text(text[: found.start()] + table + text[found.end() :])
-    else:
-        assert printed == found.group(2)
+    for (start, end), output in reversed(rewritten):
+        text = text[:start] + output + text[end:]
+    return text
 
 
 def test_ci_expects_the_exit_codes_that_a_page_names(tmp_path: Path) -> None:

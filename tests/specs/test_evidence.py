@@ -16,7 +16,7 @@ from checker.library.discovery import find
 from impl.services.registry import SERVICES
 from specs.client import lease_lock, updates, vote
 from tests.impl.test_representation import protocol_of
-from tests.manifest import MANIFEST, PROVES
+from tests.manifest import AUXILIARY, MANIFEST, PROVES, PYTHON_ONLY
 from tests.specs import evidence
 from tests.specs.evidence import REFINEMENTS, RUNS
 
@@ -92,6 +92,19 @@ def test_broken_variant_violates_the_refinement(spec):
     (name,) = evidence.list_mappings(spec)
     (violated,) = check(cls(**entry["constants"]), properties=[name]).violated
     assert (violated.kind, len(violated.trace.steps) - 1) == ("refinement", entry["steps"])
+
+
+def test_a_spec_with_safety_properties_has_either_a_proof_or_an_obstacle():
+    """A one-page spec has no room for lemmas. It is tied to a full spec instead, in `test_simple_specs.py`."""
+    proved = {entry["spec"] for table in ("any_size", "proof") for entry in evidence.TABLES[table]} | {
+        *PROVES.values()
+    }
+    obstacles = {entry["spec"] for entry in evidence.TABLES["no_proof"]}
+    assert not proved & obstacles
+    for spec in evidence.SPECS.keys() - proved - obstacles - PYTHON_ONLY - AUXILIARY:
+        assert spec.startswith("simple-") or not evidence.list_unproved({"spec": spec, "properties": []}), (
+            spec
+        )
 
 
 def test_a_one_page_spec_has_a_proof_for_any_size_or_an_obstacle():
