@@ -8,6 +8,7 @@ import pytest
 
 from checker.library.constants import instantiate
 from checker.library.discovery import find, library
+from checker.library.references import list_references
 from checker.result.mutation import Mutation
 from checker.tools.mutate.baseline import read_pinned_constants
 from checker.tools.mutate.mutation_run import LIBRARY_BASELINE, MutationRequest, mutate
@@ -36,6 +37,7 @@ DONE = [
     "simple-raft", "timestamp-replicas", "quorum-replicas", "store-locks", "store-sessions", "vector-client",
     "paxos-register", "causal-snapshots", "abstract-raft", "abstract-zab", "raft-deployed", "zab-store",
     "zab-snapshots", "lease-client", "write-ahead-log",
+    *(reference.spec for reference in list_references()),
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
@@ -46,17 +48,12 @@ ELSEWHERE = [
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
 
-UNEXPLAINED = ["multi-paxos", "reference-raft", "reference-two-phase-commit"]
-"""The specs with survivors that have no recorded reason. Many need three nodes, which a mutant's search cannot afford.
-
-A change to one of these must keep its proof for any size.
-"""
-
 SMALL = [
     "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",
     "grow-only-counter", "versioned-counter", "plus-minus-counter", "heartbeat-nodes", "failure-detector",
     "majority-vote", "retry", "optimistic-lock", "forgotten-outcomes", "fifo-broadcast", "causal-broadcast",
     "total-order-broadcast", "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry",
+    "reference-failure-detector", "reference-versioned-counter", "reference-timestamp-store",
 ]  # fmt: skip
 """The specs whose mutants take seconds.  Others take up to 20 minutes each: run `quorate mutate ID` after changing one."""
 
@@ -75,7 +72,7 @@ def test_every_correct_spec_is_looked_at() -> None:
     """A new protocol begins with survivors that are explained."""
     entries, broken = library()
     assert broken == []
-    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *UNEXPLAINED, *AUXILIARY}
+    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *AUXILIARY}
 
 
 def test_reasons_are_for_specs_that_are_done() -> None:
