@@ -23,11 +23,13 @@ from checker.frontend.constants import constant_fault, defaults_of
 from checker.frontend.declared import Declaration
 from checker.frontend.parameters import Parameter
 from checker.frontend.reader import declare_written
-from checker.lang.bounds import SAMPLE_CONSTANTS, Between
+from checker.lang.bounds import EXTRA_IDS, SAMPLE_CONSTANTS, Between
 from checker.lang.cluster import Cluster
+from checker.lang.errors import QuorateError
 from checker.lang.hints import memoize
 from checker.lang.introspection import annotated_namespace
 from checker.lang.model import Model, constants_of
+from checker.lang.node_handlers import parts_of
 from checker.lang.records import frozen
 from checker.lang.types import FiniteType, MapType, RecordType
 from checker.lang.values import Map
@@ -38,6 +40,11 @@ CAPACITY = 64
 
 UNBOUNDED, LISTED = 999, 99
 """The value of a lifted bound. It is lower for a type whose values are all enumerated, as requests are."""
+
+OPENING_NODES = 3
+
+EXTRA_ID_COUNT = 29
+"""How many more values a `RequestId` gets if its type has only one. That leaves room for a letter as the value."""
 
 MAX_COMMANDS = 1000
 """Maximum number of different requests. Each view filters them all, for each node."""
@@ -51,6 +58,17 @@ def raise_capacity(model: Model[Any], chosen: Collection[str]) -> Model[Any]:
     if not isinstance(model, Cluster) or IN_FLIGHT in chosen or model.max_in_flight >= CAPACITY:
         return model
     return set_bounds(model, clamp(model, {IN_FLIGHT: CAPACITY}))
+
+
+def choose_opening_size(model: Model[Any], chosen: Collection[str]) -> dict[str, int]:
+    """Return three nodes for node classes that are checked with fewer: with two, a majority is everyone."""
+    is_small = parts_of(type(model)) and "nodes" not in chosen and cast(Any, model).nodes < OPENING_NODES
+    size = {"nodes": OPENING_NODES}
+    if is_small and clamp(model, size) == size:
+        with suppress(QuorateError):  # the counts of its roles may not allow that
+            declare_written(set_bounds(model, size))
+            return size
+    return {}
 
 
 def lift_bounds(model: Model[Any], chosen: Collection[str]) -> dict[str, int]:
@@ -67,6 +85,8 @@ def lift_bounds(model: Model[Any], chosen: Collection[str]) -> dict[str, int]:
     uses = {name: use for name, use in uses.items() if use is not Use.STATE or name not in used}
     has_ids = any(use is Use.REQUESTS and name != "requests" for name, use in uses.items())
     bounds = lift(model, uses, UNBOUNDED, LISTED if has_ids else UNBOUNDED)
+    if find_command_type(set_bounds(model, {EXTRA_IDS: 1})) != find_command_type(model):
+        bounds[EXTRA_IDS] = EXTRA_ID_COUNT
     choices, room = [name for name, use in uses.items() if use is Use.CHOICE], MAX_COMMANDS
     if choices and any(is_any_value(model, p) for s in declare_written(model).initial for p in s.parameters):
         bounds, room = bounds | dict.fromkeys(choices, LISTED), room // LISTED  # properties range over both
@@ -78,7 +98,7 @@ def lift_bounds(model: Model[Any], chosen: Collection[str]) -> dict[str, int]:
             break
     if "crashes" in free and clamp(model, {"crashes": 1})["crashes"]:
         bounds["crashes"] = UNBOUNDED
-    return {name: value for name, value in bounds.items() if value > getattr(model, name)}
+    return {name: value for name, value in bounds.items() if value > getattr(model, name, 0)}
 
 
 def find_command_type(model: Model[Any]) -> list[FiniteType]:
@@ -90,13 +110,13 @@ def fit_bounds(declaration: Declaration, declared: Model[Any], state: Any) -> Mo
     """Return the model with the smallest bounds, from those of `declared` up, that leave `state` room for a step."""
     state, bounds = declaration.thaw(state), constants_of(declaration.model)
     guesses = None if declaration.adapter is None else declaration.adapter.table
-    for name, low in constants_of(declared).items():
+    for name, low in ({EXTRA_IDS: 0} | constants_of(declared)).items():
 
         def fits(value: int, name: str = name) -> bool:
             kind = declare_written(set_bounds(declared, bounds | {name: value}), guesses).state
             return constant_fault(kind, state) is None
 
-        if bounds[name] != low:
+        if bounds.get(name, low) != low:
             least = low if fits(low) else bisect_left(range(bounds[name]), True, low + 1, key=fits)
             bounds[name] = min(bounds[name], least + (least > low and name != IN_FLIGHT))
     return set_bounds(declared, bounds)
@@ -105,6 +125,8 @@ def fit_bounds(declaration: Declaration, declared: Model[Any], state: Any) -> Mo
 def set_bounds(model: Model[Any], bounds: Mapping[str, Any]) -> Model[Any]:
     """Return the model with other constants. If their types are too narrow, its class is a derived one."""
     constants = constants_of(model)
+    if bounds.get(EXTRA_IDS) and EXTRA_IDS not in constants:
+        return set_bounds(_widen(type(model), (EXTRA_IDS,))(**constants), bounds)
     changed = {name: value for name, value in bounds.items() if constants.get(name, value) != value}
     if not changed:
         return model
@@ -116,10 +138,14 @@ def set_bounds(model: Model[Any], bounds: Mapping[str, Any]) -> Model[Any]:
 def _widen(cls: type[Any], names: tuple[str, ...]) -> Any:
     if not names:
         return cls
-    body = {name: defaults_of(cls)[name] for name in names} | {"__doc__": cls.__doc__}
+    body = {name: defaults_of(cls).get(name, 0) for name in names} | {"__doc__": cls.__doc__}
     body |= {"__module__": cls.__module__, **annotated_namespace(dict.fromkeys(names, Wide))}
     # The decisive step of a variant is found with its correct base class, which must take the same constants.
-    bases = [base for base in cls.__mro__ if base is variant_of(cls) and {*names} <= {*defaults_of(base)}]
+    bases = [
+        base
+        for base in cls.__mro__
+        if base is variant_of(cls) and {*names} <= {*defaults_of(base), EXTRA_IDS}
+    ]
     wide = [_widen(base, names) for base in bases if is_broken(cls)]
     return frozen(slots=False)(type(cls.__name__, (cls, *wide), body))
 

@@ -6,21 +6,27 @@ crash, a duplicate) is added here, so no hook has to know about it.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from attrs import evolve
 
+from checker.explorer.node_picture import describe_changes, format_record
 from checker.frontend.adapter import THAW_STEP
 from checker.frontend.display.drawing import find_label
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang.cluster import Cluster
 from checker.lang.model import Model
+from checker.lang.node_class import BaseNode
+from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import Send
 from checker.lang.system_cluster import list_environment_methods
 from checker.lang.values import order
 from checker.lang.views import TraceStep, format_value
 from checker.lang.world import Asking, Copy, Firing, Packet, Starting, Unwritten
+
+MAX_QUOTED = 30
+"""Maximum length of a message that a caption repeats beside the changed fields. The stage shows it whole."""
 
 
 def find_hook(model: Model[Any], name: str) -> Callable[..., Any] | None:
@@ -39,9 +45,14 @@ def label_message(model: Model[Any], message: Any) -> str:
     try:
         hook = find_hook(model, "message_label")
         label = None if hook is None else hook(message)
-        return label if isinstance(label, str) else format_text(model, message)
+        return label if isinstance(label, str) else _format_message(model, message)
     except Exception:
         return format_value(message)
+
+
+def _format_message(model: Model[Any], message: Any) -> str:
+    is_default = parts_of(type(model)) and find_label(model, message) is None
+    return format_record(message) if is_default else format_text(model, message)
 
 
 def has_own_label(model: Model[Any], action: str, arguments: dict[str, Any], after: Any) -> bool:
@@ -119,7 +130,7 @@ def _describe_node_step(model: Cluster[Any, Any, Any, Any, Any, Any, Any], step:
         step = evolve(step, after=model.after(world, node, result))
         _local, effects = result
         losses = [effects[output.place] for output in sorted(step.arguments["lost"], key=order)]
-    text = _call_hook(model, step) or _describe_event(model, step)
+    text = _call_hook(model, step) or " ".join(filter(None, _describe_default(model, step)))
     if step.action == "network_delivers_a_copy" or isinstance(begun, Copy):
         text += " A duplicate stays in the network."
     if not losses:
@@ -135,9 +146,22 @@ def _describe_node_step(model: Cluster[Any, Any, Any, Any, Any, Any, Any], step:
     return f"{text} Its {lost} {'is' if len(recipients) == 1 else 'are'} lost."
 
 
+def _describe_default(model: Model[Any], step: TraceStep) -> Iterator[str]:
+    """Yield sentences on the event and, for a node class, on what it changes and answers."""
+    yield _describe_event(model, step)
+    before, after = (world.nodes[step.node] for world in (step.before, step.after))
+    if isinstance(before, BaseNode):
+        yield describe_changes(before, after)
+        for reply in sorted(step.after.replies - step.before.replies, key=order)[:1]:
+            yield f"It replies “{_format_message(model, reply)}”."
+
+
 def _describe_event(model: Model[Any], step: TraceStep) -> str:
     if step.message is not None:
-        return f"{step.node} receives “{label_message(model, step.message)}” from {step.sender}."
+        label = label_message(model, step.message)
+        if parts_of(type(model)) and len(label) > MAX_QUOTED:
+            label = type(step.message).__name__
+        return f"{step.node} receives “{label}” from {step.sender}."
     if step.timer is not None:
         return f"The {format_text(model, step.timer).replace('_', ' ')} timer of {step.node} fires."
     if step.command is not None:

@@ -19,6 +19,7 @@ from checker.frontend.display.show import entries_of, show
 from checker.lang.cluster import Cluster
 from checker.lang.hints import durability
 from checker.lang.model import Model
+from checker.lang.plain import python_class
 from checker.lang.types import MapType, SetType, SortType
 from checker.lang.values import Map
 from checker.lang.world import World
@@ -74,11 +75,14 @@ class Cards:
         return dict(find_service_lanes(self.processes.visible(state), (), ""))
 
     def _build_service(self, lane: Lane, path: Path, state: Any, before: Any) -> dict[str, Any]:
-        """Return the card of a service, with its fields. `state` and `before` are visible states."""
+        """Return the card of a service, with the fields that its clients can see. `state` and `before` are visible states."""
         service, old = _follow(state, path), _follow(before, path)
+        cls = python_class(type(service))
+        hidden = {*getattr(cls, "__quorate_bookkeeping__", ()), *getattr(cls, "__quorate_internals__", ())}
         fields = [
             self._build_field(name, value, getattr(old, name, None), has_old=old is not None)
             for name, value in _list_children(service).items()
+            if name not in hidden and not name.startswith("_")
         ]
         card = {"name": str(lane), "kind": type(service).__name__, "down": False, "marks": [], "hint": []}
         return {**card, "fields": fields, "service": True}

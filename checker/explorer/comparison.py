@@ -26,7 +26,7 @@ def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
     """Return a simulator of `cls` with the same constants, unless their defaults are all that sets the two apart."""
     is_tabulated = simulator.system.declaration.tabulation is not None
     model = simulator.declared or simulator.model
-    lifted = {name: n for name, n in constants_of(simulator.model).items() if n != getattr(model, name)}
+    lifted = {name: n for name, n in constants_of(simulator.model).items() if n != getattr(model, name, 0)}
 
     def build(kept: Sequence[str]) -> Simulator:
         declared = _instantiate_like(model, cls, kept)

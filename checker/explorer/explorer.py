@@ -16,7 +16,14 @@ from checker.checking.plan.lifted_bounds import Use, classify_constants
 from checker.engine.declare import declare
 from checker.engine.search.budget import ProgressSink
 from checker.explorer.background_search import BackgroundSearch
-from checker.explorer.bounds import REQUEST, fit_bounds, lift_bounds, raise_capacity, set_bounds
+from checker.explorer.bounds import (
+    REQUEST,
+    choose_opening_size,
+    fit_bounds,
+    lift_bounds,
+    raise_capacity,
+    set_bounds,
+)
 from checker.explorer.comparison import (
     build_counterpart,
     compare_trace,
@@ -349,6 +356,11 @@ class Explorer:
     def _replay(self, request: Mapping[str, Any]) -> tuple[LinkedTrace, Simulator, Execution, int]:
         link = str(request.get("run") or "")
         trace = self._latest[1] if link == self._latest[0] else decode_link(link)
+        if not link:  # a link keeps the size with which it was made
+            size = choose_opening_size(
+                instantiate(self.cls, self.assignments), [*map(name_in, self.assignments)]
+            )
+            trace = LinkedTrace(constants={name: str(value) for name, value in size.items()})
         simulator = self.get_simulator(trace)
         execution = simulator.follow(trace.steps)
         if not execution.states:
@@ -470,7 +482,7 @@ def _prepare_search(
 ) -> tuple[Model[Any], tuple[TraceState, ...]]:
     """Return a cluster with small bounds for a search from the end of a trace, and the trace for that search."""
     # A constant that sizes the initial state shows in every state, so it takes a replay to lower it.
-    names = [name for name, n in constants_of(simulator.model).items() if n != getattr(declared, name)]
+    names = [name for name, n in constants_of(simulator.model).items() if n != getattr(declared, name, n)]
     uses = classify_constants(declared, names) if simulator.declared else {}
     for name in (name for name, use in uses.items() if use is Use.CHOICE):
         for value in (getattr(declared, name) + extra for extra in (0, 3, 10, 30)):

@@ -16,12 +16,14 @@ from pathlib import Path
 from typing import Any, cast, get_args
 
 from checker.explorer.captions import build_step, find_hook, format_text
+from checker.explorer.node_picture import draw_nodes
 from checker.explorer.simulator import TraceState, fold
 from checker.frontend.adapter import THAW_STEP
 from checker.frontend.display.show import show
 from checker.frontend.owners import is_quorate_module
 from checker.lang.introspection import is_named_tuple, signature
 from checker.lang.model import Model, constants_of
+from checker.lang.node_handlers import parts_of
 from checker.lang.values import Map, Sort, number_of
 from checker.lang.views import (
     Banner,
@@ -47,6 +49,8 @@ MAX_TIMELINE_COLUMNS = 12
 def build_picture(model: Model[Any], states: Sequence[TraceState]) -> list[JSON]:
     """Return the views of the last state of a trace. `model` is a declaration's `drawing`."""
     hook = find_hook(model, "picture")
+    if hook is None and parts_of(type(model)):
+        hook = draw_nodes
     if hook is None:
         return []
     try:

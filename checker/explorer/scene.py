@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from contextlib import suppress
+from itertools import takewhile
 from typing import Any
 
 import attrs
@@ -22,9 +23,11 @@ from checker.frontend.display.show import show
 from checker.frontend.lowering.lowered import Outcome
 from checker.lang.cluster import Cluster
 from checker.lang.model import Model
+from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import Reply, Send
 from checker.lang.values import Sort, order
 from checker.lang.world import Outgoing, Packet
+from checker.report.story import draw_lanes
 
 MAX_DOC_LENGTH = 160
 """Maximum length of a sentence from a docstring that a caption quotes."""
@@ -36,6 +39,7 @@ def build_scene(
     """Return the scene of the last step of a trace."""
     event, arrows = states[-1].event, list_arrows(simulator, states)[-1]
     caption = describe_step(simulator, states[-2], states[-1], arrows) if states[1:] else "The initial state."
+    has_timers = simulator.declared is not None or bool(parts_of(type(simulator.model)))
     return {
         "caption": caption,
         **_describe_tasks(simulator, states),
@@ -43,7 +47,7 @@ def build_scene(
         "actor": None if event.at is None else show(event.at),
         "messages": _list_traffic(simulator, states),
         "isolated": list(isolated),
-        "timers": [] if simulator.declared is None else list_timers(simulator, states, isolated),
+        "timers": list_timers(simulator, states, isolated) if has_timers else [],
         "calls": [
             {"from": arrow.sender, "to": arrow.receiver, "text": arrow.text, "fate": arrow.fate}
             | {"reply": arrow.is_reply}
@@ -56,9 +60,15 @@ def _describe_tasks(simulator: Simulator, states: Sequence[TraceState]) -> dict[
     """Return what the tasks do in the last step, and their stacks after it, if the model's coroutines are run."""
     declaration, memo = simulator.system.declaration, states[-1].memo
     if declaration.tabulation is not None and "tasks" not in memo:
-        last = trace_of(declaration, [each.move for each in states], "behaviour", watched=1).steps[-1]
-        story = [attrs.asdict(each) for each in last.story if not each.is_detail]
-        memo["tasks"] = {"story": story, "stacks": [*map(attrs.asdict, last.stacks)]}
+        # A task keeps its lane from step to step, so the earlier stories are needed too.
+        new = list(takewhile(lambda state: "story" not in state.memo, reversed(states)))
+        trace = trace_of(declaration, [each.move for each in states], "behaviour", watched=len(new) or 1)
+        for state, step in zip(new, reversed(trace.steps), strict=False):
+            state.memo["story"] = [each for each in step.story if not each.is_detail]
+        lanes = draw_lanes([event for state in states for event in state.memo["story"]])
+        pairs = zip(memo["story"], lanes[len(lanes) - len(memo["story"]) :], strict=True)
+        story = [attrs.asdict(event) | {"lanes": lane} for event, lane in pairs]
+        memo["tasks"] = {"story": story, "stacks": [*map(attrs.asdict, trace.steps[-1].stacks)]}
     return dict(memo.get("tasks", {}))
 
 

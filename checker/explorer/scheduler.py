@@ -175,23 +175,34 @@ def rank_choices(
 
 
 def list_timers(simulator: Simulator, states: Sequence[TraceState], isolated: Collection[str]) -> list[Any]:
-    """Return the timers that are set. The `next` one is the first that no message about to arrive resets."""
+    """Return the timers that are set. `left` is the share of all timers that are due no later."""
+    world, dates = states[-1].state, _date_timers(simulator, states)
+    first = None if simulator.declared is None else _find_next_timer(simulator, states, isolated)
+    timers = [(node, timer) for node in world.timers for timer in sorted(world.timers[node], key=show)]
+    ticks = {
+        key: list_countdowns(world.nodes[key[0]]).get(getattr(key[1], "value", key[1])) for key in timers
+    }
+    due = {key: (key != first, ticks[key] or 0, dates.get(format_value(key), (0,))[0]) for key in timers}
+    return [
+        {"node": show(key[0]), "text": format_text(simulator.model, key[1]), "next": key == first}
+        | {"left": round(sum(other <= due[key] for other in due.values()) / len(timers), 2)}
+        | ({} if ticks[key] is None else {"ticks": ticks[key]})
+        for key in timers
+    ]
+
+
+def _find_next_timer(simulator: Simulator, states: Sequence[TraceState], isolated: Collection[str]) -> Any:
+    """Return the node and the timer that free play fires next: the first that no message about to arrive resets."""
     world, others = states[-1].state, {*simulator.system.action_names} - {TIMEOUT, DELIVER}
     choices = simulator.choices(world, others, offer_commands(simulator, states))
-    summary, resets, first = _summarize(world), set[str](), None
+    summary, resets = _summarize(world), set[str]()
     for choice in rank_choices(simulator, (each for each in choices if not each.bound), states):
         if choice.action_name == DELIVER:
             if not crosses(choice.arguments[0], isolated):
                 resets.update(_list_timers_set(simulator, world, choice, choice.after))
         elif format_value(choice.arguments) not in resets and _summarize(choice.after) != summary:
-            first = first or choice.arguments
-    return [
-        {"node": show(node), "text": format_text(simulator.model, timer), "next": (node, timer) == first}
-        | ({"ticks": countdowns[name]} if (name := getattr(timer, "value", timer)) in countdowns else {})
-        for node in world.timers
-        for countdowns in [list_countdowns(world.nodes[node])]
-        for timer in sorted(world.timers[node], key=show)
-    ]
+            return choice.arguments
+    return None
 
 
 def _date_timers(simulator: Simulator, states: Sequence[TraceState]) -> dict[str, tuple[int, bool]]:

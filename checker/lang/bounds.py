@@ -149,6 +149,9 @@ SAMPLED = "__quorate_sampled__"
 MENTIONED = "__quorate_mentioned__"
 """The attribute of such a model that holds the strings and numbers which its nodes compare values with."""
 
+EXTRA_IDS = "extra_request_ids"
+"""A constant that the explorer adds in free play: how many more values a `RequestId` with a single one gets."""
+
 SMALLEST_INT = "smallest_int"
 SAMPLE_CONSTANTS: dict[type[Any], str] = {int: "largest_int", str: "strings"}
 """The constants that limit the values which clients put into those fields."""

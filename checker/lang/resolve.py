@@ -36,6 +36,7 @@ from attrs import evolve, frozen
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
 from checker.lang.bounds import (
+    EXTRA_IDS,
     SAMPLE_CONSTANTS,
     SMALLEST_INT,
     Between,
@@ -309,6 +310,8 @@ class Resolver:
                     instead="Swap the bounds, or widen them.",
                     at=place.where(),
                 )
+            if NamesRequest() in marks and all(mark.low == mark.high for mark in bounds):
+                high += self._constants.get(EXTRA_IDS, 0)
             return IntType(low, high, _bounds_text(bounds))
         if not use.bounded:
             return IntType(None, None)

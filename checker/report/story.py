@@ -28,7 +28,8 @@ def draw_stories(trace: Trace, width: int, indent: int, *, verbose: bool) -> dic
     events = [(number, each) for number, step in enumerate(trace.steps) for each in step.story]
     shown = events if verbose else _select([pair for pair in events if not pair[1].is_detail])
     rows = _merge(shown)
-    lanes = _draw_lanes(rows) if any(event.kind == "create" for _, event in events) else [""] * len(rows)
+    has_tasks = any(event.kind == "create" for _, event in events)
+    lanes = draw_lanes([event for _, event in rows]) if has_tasks else [""] * len(rows)
     lane_width = max(map(len, lanes), default=0)
     lane_width *= lane_width <= 2 * MAX_LANES
     name_width = max((len(event.task) for _, event in rows), default=0) + 2
@@ -93,12 +94,12 @@ def _merge(events: Sequence[tuple[int, TaskEvent]]) -> list[tuple[int, TaskEvent
     return rows
 
 
-def _draw_lanes(rows: Sequence[tuple[int, TaskEvent]]) -> list[str]:
+def draw_lanes(events: Sequence[TaskEvent]) -> list[str]:
     """Draw a dot for the task that acts and a circle for the one it affects. A lane is reused after its task's end."""
-    last = {name: index for index, (_, event) in enumerate(rows) for name in (event.task, event.other)}
-    ended = {event.task for _, event in rows if event.kind == "end"}
+    last = {name: index for index, event in enumerate(events) for name in (event.task, event.other)}
+    ended = {event.task for event in events if event.kind == "end"}
     columns, drawn = dict[str, int](), []
-    for index, (_, event) in enumerate(rows):
+    for index, event in enumerate(events):
         names = [name for name in (event.other, event.task) if name not in ("", "…")]
         for name in reversed(names):
             columns.setdefault(name, min({*range(len(columns) + 1)} - {*columns.values()}))

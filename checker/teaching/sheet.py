@@ -8,6 +8,8 @@ from shlex import quote
 
 from attrs import evolve
 
+from checker.explorer.bounds import choose_opening_size
+from checker.library.constants import instantiate
 from checker.report.lanes import draw
 from checker.report.text import WIDTH, render_lines
 from checker.report.trace import Line, line, wrapped
@@ -48,7 +50,7 @@ def format_exercise(
     if trace is not None:
         head += "\n" + format_trace(trace, width, colour)
     rows = [("next", exercise.next)] if exercise.next else []
-    spec = " -c ".join(map(quote, [exercise.spec, *exercise.assignments]))
+    spec = " -c ".join(map(quote, [exercise.spec, *exercise.assignments, *_pin_size(exercise)]))
     answer = ANSWER_FORMS[exercise.kind].format(spec=spec, id=quote(exercise.name))
     rows.append(("an answer is", f"{answer}: quorate exercise {quote(exercise.name)} ANSWER"))
     rows += [("hint", text) for text in exercise.hints if hint]
@@ -57,6 +59,14 @@ def format_exercise(
         solution_text = exercise.solution.strip() or "(not in this file)"
         tail += [line("solution:"), *(line(f"  {text}") for text in solution_text.splitlines())]
     return head + render_lines(tail, width=width, colour=colour)
+
+
+def _pin_size(exercise: Exercise) -> list[str]:
+    """Return the exercise's number of nodes as NAME=VALUE, if the explorer would open with another."""
+    if exercise.kind != "reach":
+        return []
+    model = instantiate(exercise.model_class, exercise.assignments)
+    return [f"{name}={getattr(model, name)}" for name in choose_opening_size(model, exercise.constants)]
 
 
 def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:

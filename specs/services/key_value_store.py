@@ -30,6 +30,8 @@ class KeyValueStore(Service):
     phases: dict[Any, int] = {}  # the number of ticks that pass before a key counts down again, unless 0
     fractions: dict[Any, int] = {}  # the milliseconds of a first second that `px` has shortened
 
+    __quorate_internals__ = ("phases", "fractions")  # the explorer leaves them out
+
     async def get(self, name: Any) -> Any:
         """Return the value of a key, or None."""
         return self.data.get(name)

@@ -21,6 +21,7 @@ from checker.frontend.equivalence.same_code import has_same_source
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import Cluster, Map, Model, Size, Sort, action, always, evolve, frozen, initial, views
 from checker.lang.guesses import restart_if_outgrown
+from checker.lang.node_handlers import parts_of
 from checker.library.constants import instantiate_recorded
 from checker.library.discovery import SPECS, find, library
 from checker.tools.replay.recorded import parse, read_trace
@@ -79,7 +80,7 @@ def check_trace(simulator, states):
     model = simulator.drawing
     for count in range(1, len(states) + 1):
         picture = build_picture(model, states[:count])
-        assert bool(picture) == ("picture" in picture_hooks(type(model)))
+        assert bool(picture) == bool("picture" in picture_hooks(type(model)) or parts_of(type(model)))
         texts = texts_in(json.loads(json.dumps(picture)))
         if count > 1 and ("caption" in picture_hooks(type(model)) or isinstance(model, Cluster)):
             caption = caption_of(simulator, states[:count])
@@ -96,8 +97,7 @@ def check_trace(simulator, states):
 @pytest.mark.parametrize("entry", library()[0], ids=lambda entry: entry.id)
 def test_a_library_model_is_drawn_and_described_in_plain_words(entry):
     simulator, states = walk(entry.cls(), 8 if entry.broken else 20)
-    is_short = entry.is_simple or entry.family == "reference"
-    assert entry.broken or is_short or build_picture(simulator.drawing, states)
+    assert entry.broken or entry.is_simple or build_picture(simulator.drawing, states)
     check_trace(simulator, states)
 
 

@@ -244,8 +244,8 @@ function captionParts() {
 // What the tasks do in this step, and where each waits after it.
 function tasksPart() {
   const { story = [], stacks = [] } = view.scene;
-  const row = (kind, task, text, place) => h("tr", { class: kind }, h("th", {}, task), h("td", {}, text), h("td", { class: "faint" }, place));
-  const events = story.map((event) => row(`task-${event.kind}`, event.task, prose(event.text), event.place));
+  const row = (kind, task, text, place, lanes = "") => h("tr", { class: kind }, h("td", { class: "task-lanes", "aria-hidden": "true" }, lanes), h("th", {}, task), h("td", {}, text), h("td", { class: "faint" }, place));
+  const events = story.map((event) => row(`task-${event.kind}`, event.task, prose(event.text), event.place, event.lanes));
   const frames = stacks.flatMap(({ task, frames }) => frames.map((frame, index) => row("", index ? "" : task, [`${frame.function}: `, h("code", {}, frame.text)], frame.place)));
   const waiting = frames.length > 0 && h("details", { open: view.verdict.status !== "calm" || !story.length }, h("summary", {}, "Where the tasks wait"), h("table", {}, frames));
   return (story.length > 0 || waiting) && h("div", { class: "tasks", tabindex: 0 }, h("table", {}, events), waiting);

@@ -4,6 +4,9 @@ import { h, svg, words } from "./dom.js";
 const NARROW = 30;
 const MAX_WIDTH = 190;
 const LETTER = 8;
+const CLEARANCE = 8; // between an arrow and the centre of a dot
+// The control points of an arrow's curve, as shares of its width and height. The first gives a straight line.
+const BENDS = [0.5, 0.3, 0.7, 0.1, 0.9].flatMap((along) => [0.5, 0.7, 0.3, 0.9, 0.1].map((across) => [across, along]));
 const NEAR = 100; // only this many steps before and after the current one are drawn
 
 // `tell` reveals the decisive step; it is null once the step is revealed.
@@ -64,20 +67,36 @@ function arrowsOf(view, lanes, rows, first, width, list) {
   const y = (place) => (place < first ? 0 : list.children[place - first].offsetTop + list.children[place - first].offsetHeight / 2);
   const height = list.offsetHeight;
   const parts = lanes.map((lane) => svg("line", { class: "life", x1: x(lane), x2: x(lane), y1: 0, y2: height }));
-  rows.forEach((row, index) => {
-    const place = first + index;
+  const dots = rows.flatMap((row, index) => (lanes.includes(row.at) ? [{ row, place: first + index, x: x(row.at), y: y(first + index) }] : []));
+  for (const dot of dots) {
+    const { row, place } = dot;
     const kind = place > view.at ? " ahead" : place === view.at ? " here" : "";
-    if (!lanes.includes(row.at)) return;
-    if (lanes.includes(row.from)) parts.push(arrow(x(row.from), y(row.sent === null ? place : row.sent), x(row.at), y(place), kind));
-    parts.push(svg("circle", { class: "dot" + kind + (row.fault ? " fault" : ""), cx: x(row.at), cy: y(place), r: 5 }));
-  });
+    if (lanes.includes(row.from)) parts.push(arrow({ x: x(row.from), y: y(row.sent === null ? place : row.sent) }, dot, dots, kind));
+    parts.push(svg("circle", { class: "dot" + kind + (row.fault ? " fault" : ""), cx: dot.x, cy: dot.y, r: 5 }));
+  }
   return svg("svg", { class: "arrows", width: lanes.length * width, height, "aria-hidden": "true" }, parts);
 }
 
-function arrow(x1, y1, x2, y2, kind) {
-  const length = Math.hypot(x2 - x1, y2 - y1) || 1;
-  const [dx, dy] = [(x2 - x1) / length, (y2 - y1) / length];
-  const [ex, ey] = [x2 - dx * 7, y2 - dy * 7];
+// An arrow takes the flattest curve that keeps clear of the other steps' dots, or else the one that comes nearest to that.
+function arrow(start, end, dots, kind) {
+  const others = dots.filter((dot) => dot.y > start.y && dot.y < end.y);
+  const at = (control, t) => (axis) => (1 - t) ** 2 * start[axis] + 2 * t * (1 - t) * control[axis] + t ** 2 * end[axis];
+  const count = Math.ceil((end.y - start.y) / 4);
+  const clearance = (control) => {
+    const points = Array.from({ length: count }, (_, index) => at(control, index / count)).map((point) => [point("x"), point("y")]);
+    return Math.min(CLEARANCE, ...others.map((dot) => Math.min(...points.map(([x, y]) => Math.hypot(x - dot.x, y - dot.y)))));
+  };
+  let best = { room: -1 };
+  for (const [across, along] of BENDS) {
+    const control = { x: start.x + across * (end.x - start.x || NARROW), y: start.y + along * (end.y - start.y) };
+    const room = clearance(control);
+    if (room > best.room) best = { room, control };
+    if (room === CLEARANCE) break;
+  }
+  const { control } = best;
+  const length = Math.hypot(end.x - control.x, end.y - control.y) || 1;
+  const [dx, dy] = [(end.x - control.x) / length, (end.y - control.y) / length];
+  const [ex, ey] = [end.x - dx * 7, end.y - dy * 7];
   const head = `M${ex} ${ey} l${-dx * 7 - dy * 3.5} ${-dy * 7 + dx * 3.5} l${dy * 7} ${-dx * 7} z`;
-  return svg("g", { class: "arrow" + kind }, svg("line", { x1, y1, x2: ex, y2: ey }), svg("path", { d: head }));
+  return svg("g", { class: "arrow" + kind }, svg("path", { class: "shaft", d: `M${start.x} ${start.y} Q${control.x} ${control.y} ${ex} ${ey}` }), svg("path", { d: head }));
 }

@@ -91,8 +91,11 @@ function drawNode(card, role, isActor, timers, controls) {
   return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), nameParts), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details, timers.length > 0 && h("span", { class: "timers" }, timers.map(drawTimer)));
 }
 
-function drawTimer({ text, next, ticks }) {
-  return h("span", { class: "timer" + (next ? " next" : ""), title: next ? "This timer fires next." : "This timer is set." }, next && "next: ", words(text), ticks !== undefined && (ticks > 0 ? ` in ${ticks}` : " due"));
+// The dial shows how much of the timer's wait is left.
+function drawTimer({ text, next, ticks, left }) {
+  const dial = h("span", { class: "countdown", "aria-hidden": "true" });
+  dial.style.setProperty("--left", `${100 * left}%`);
+  return h("span", { class: "timer" + (next ? " next" : ""), title: next ? "This timer fires next." : "This timer is set." }, dial, next && "next: ", words(text), ticks !== undefined && (ticks > 0 ? ` in ${ticks}` : " due"));
 }
 
 export function nodeName(name) {

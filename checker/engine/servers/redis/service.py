@@ -40,6 +40,7 @@ class RedisServer(Service):
     """
 
     __quorate_external__: ClassVar[bool] = True
+    __quorate_internals__ = ("watches", "scripts", "subscribers")  # the explorer leaves them out
 
     data: dict[Any, Any] = {}
     ttls: dict[Any, int] = {}
