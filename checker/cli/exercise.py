@@ -189,7 +189,8 @@ def _verify(exercise: Exercise) -> int:
 
     results = []
     for finding in verify_exercise(exercise):
-        Destination().echo(f"{'ok ' if finding.ok else 'BAD'}  {finding.subject:10} {finding.text}\n")
+        status = "warning" if finding.is_warning else "ok" if finding.ok else "BAD"
+        Destination().echo(f"{status:7}  {finding.subject:10} {finding.text}\n")
         results.append(finding.ok)
     code = 0 if all(results) else 1
     verdict = format_verdict_line(

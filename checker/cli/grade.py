@@ -55,7 +55,7 @@ def _parse_reports(
     "--time-limit",
     type=click.IntRange(1, 3600),
     metavar="SECONDS",
-    help="Processor time for one call into a submission.  [default: 2]",
+    help="Processor time for one call into a submission; one that needs more is not graded.  [default: 2]",
 )
 @click.option(
     "--memory-limit",

@@ -9,6 +9,7 @@ from __future__ import annotations
 import errno
 import re
 import shutil
+import signal
 from tempfile import gettempdir
 
 from checker.lang.errors import CallError
@@ -18,6 +19,14 @@ MIN_FREE_BYTES = 16 << 20
 
 _KILLED = (-9, 128 + 9)
 """SIGKILL, as Python and as a shell report it."""
+
+_OUT_OF_TIME = frozenset(
+    code
+    for name in ("SIGPROF", "SIGXCPU")
+    if hasattr(signal, name)
+    for code in (-getattr(signal, name), 128 + getattr(signal, name))
+)
+"""The signals with which the limits on processor time end a process, in the same two forms."""
 
 _MACHINE_ERRNOS = frozenset(
     getattr(errno, name, None)
@@ -51,6 +60,8 @@ def explain_environment_failure(exit_code: int | None, stderr_tail: str) -> str 
     """
     if exit_code in _KILLED:
         return "the system has killed the program, probably because the machine ran out of memory"
+    if exit_code in _OUT_OF_TIME:
+        return _describe_timeout("its processor time")
     for cause, pattern in _SYMPTOMS.items():
         if re.search(pattern, stderr_tail):
             return cause
@@ -67,6 +78,15 @@ def environment_error(cause: str) -> CallError:
         why="The fault may lie with this machine, so the answer gets no grade.",
         instead="Remove the cause, and grade the answer again.",
     )
+
+
+def timeout_error(limit: str) -> CallError:
+    """Build the error for a program that has used up a `limit` on time. It might finish on a faster machine."""
+    return environment_error(_describe_timeout(limit))
+
+
+def _describe_timeout(limit: str) -> str:
+    return f"the program has used up {limit}: either it waits or computes without end, or this machine is too slow"
 
 
 def is_environment_error(error: BaseException | None) -> bool:

@@ -248,8 +248,8 @@ def _check(
         properties=properties, budget=budget, engine="python", symmetry=False, keep_going=keep_going
     )
     result = run_check(model, options)
-    if result.stop_reason is StopReason.MEMORY_LIMIT:
-        raise environment_error("the grader has too little memory for its search")
+    if result.stop_reason not in (None, StopReason.STATE_LIMIT) and not result.violated:
+        raise environment_error(f"the grader's search has stopped: {result.stopped}")
     return result
 
 

@@ -31,6 +31,7 @@ from checker.lang.guesses import restart_if_outgrown
 from checker.lang.types import ANY, BoolType, FiniteType, IntType, MapType, RecordType, UnionType
 from checker.library.constants import instantiate
 from checker.library.discovery import file_and_name, find
+from checker.teaching.environment import environment_error
 from checker.teaching.exercise import Exercise, Kind, malformed_error
 from checker.teaching.fixes import build_plan, grade_fix
 from checker.teaching.grades import Check
@@ -324,6 +325,9 @@ def _parse_numbers(text: str) -> set[int] | None:
 def _audit_assumptions(spec: str, assignments: tuple[str, ...], goal: str) -> list[tuple[str, bool]]:
     """Return each assumption, and whether the goal fails without it. Cached for the answers of a whole class."""
     report = audit(instantiate(find(spec), assignments), properties=[goal], name=spec)
+    for row in report.rows:
+        if row.stopped is not None and not row.violated:
+            raise environment_error(f"the grader's search has stopped: {row.stopped}")
     return [(row.without, bool(row.violated)) for row in report.rows]
 
 

@@ -17,18 +17,19 @@ import sys
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from importlib import import_module
 from pathlib import Path
-from types import CodeType, FrameType, ModuleType
+from types import FrameType, ModuleType
 from typing import Any, BinaryIO, NoReturn
 
 from checker.frontend.owners import Owner, owner_of, owner_of_module
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
 from checker.library.constants import instantiate
-from checker.library.discovery import find
+from checker.library.discovery import find, load_file
 from checker.teaching.guard import Forbidden, install_guard
+from checker.teaching.loop_budget import COUNTER, EndlessLoop, compile_counted, count_iteration, refill
 from checker.teaching.wire import Wire, WireError, find_classes, find_modules
 
 MAX_MESSAGE = 300
@@ -52,9 +53,10 @@ class _Modules:
         if name not in self.loaded:
             module = self.loaded[name] = sys.modules[PREFIX + name] = ModuleType(PREFIX + name)
             vars(module).update(
-                __builtins__={**vars(builtins), "__import__": self._import}, __file__=f"{name}.py"
+                __builtins__={**vars(builtins), "__import__": self._import, COUNTER: count_iteration},
+                __file__=f"{name}.py",
             )
-            exec(_compile(self._sources[name], f"{name}.py"), vars(module))  # noqa: S102 -- that is the purpose
+            exec(compile_counted(self._sources[name], f"{name}.py"), vars(module))  # noqa: S102 -- that is the purpose
         return self.loaded[name]
 
     def _import(self, name: str, *arguments: Any, **options: Any) -> ModuleType:
@@ -65,11 +67,6 @@ class _Modules:
         if name in self._sources and name not in (*sys.stdlib_module_names, "quorate", "specs"):
             return self.run(name)
         return builtins.__import__(name, *arguments, **options)
-
-
-@lru_cache(maxsize=64)
-def _compile(source: str, file: str) -> CodeType:
-    return compile(source, file, "exec", dont_inherit=True)
 
 
 def _locate(frames: Iterable[tuple[FrameType, int]]) -> str:
@@ -87,6 +84,10 @@ def _describe_error(error: BaseException) -> str:
         return f"SyntaxError: {error.msg} ({error.filename}, line {error.lineno})"
     message = re.sub(r" at 0x[0-9a-f]+| \(/[^()]*\)$", "", str(error)[:MAX_MESSAGE])  # these vary by run
     return f"{type(error).__name__}: {message}".rstrip(": ") + _locate(traceback.walk_tb(error.__traceback__))
+
+
+def _describe_breach(error: Forbidden | EndlessLoop) -> str:
+    return f"{error}{_locate(traceback.walk_tb(error.__traceback__))}"
 
 
 def _describe_lab_error(error: BaseException) -> str:
@@ -122,13 +123,14 @@ class Host:
 
     def answer(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Load the submission or call a method. A failure becomes a reply with an `error` code and a `text`."""
+        refill()
         try:
             with self._without_spec_methods():
                 return self._load(**request) if "sources" in request else self._call(**request)
         except _FormError as error:
             code, text = error.args
-        except Forbidden as error:
-            code, text = "forbidden", f"{error}{_locate(traceback.walk_tb(error.__traceback__))}"
+        except (Forbidden, EndlessLoop) as error:
+            code, text = "forbidden", _describe_breach(error)
         except MemoryError:
             code, text = "memory", ""
         except WireError as error:
@@ -216,16 +218,12 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
     setup, log = json.loads(Path(file).read_bytes()), os.dup(2)
     for name in ("specs.labs.node", "quorate.specs.labs.node"):
         import_module(name)
+    simulate = _prepare_simulation(setup["lab"], setup["call_cpu_s"]) if "lab" in setup else None
     prepare_process(setup["sources"])
 
     def stop(reason: str) -> NoReturn:
         os.write(log, f"\n{reason}\n".encode(errors="replace"))
         os._exit(1)
-
-    def interrupt(_: int, frame: FrameType | None) -> None:
-        stop(
-            f"it does not return within {setup['call_cpu_s']:g} s{_locate([*traceback.walk_stack(frame)][::-1])}"
-        )
 
     def load() -> list[ModuleType]:
         modules = _Modules(setup["sources"], {})
@@ -234,19 +232,45 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
 
     os.dup2(1, 2)
     _confine()
-    signal.signal(signal.SIGPROF, interrupt)
+    if simulate is not None:
+        _serve(requests, replies, None, partial(simulate, load), 0)
+        return
     signal.setitimer(signal.ITIMER_PROF, setup["call_cpu_s"])
     try:
         host = LabNodeHost(setup["sources"].values(), load, _describe_lab_error, LabNames(*setup["names"]))
-    except (Exception, SystemExit) as error:
+    except (Exception, SystemExit, EndlessLoop) as error:
         stop(f"it cannot be imported: {_describe_lab_error(error)}")
     try:
         greeting = {"protocol": 2, "name": setup["main"], "network": "unordered"}
         _serve(requests, replies, greeting, host.answer, setup["call_cpu_s"])
     except Unusable as error:
         stop(str(error))
+    except EndlessLoop as error:
+        stop(f"it {_describe_breach(error)}")
     except MemoryError:
         stop("it exceeds the limit on memory")
+
+
+def _prepare_simulation(
+    lab_name: str, call_cpu_s: float
+) -> Callable[[Callable[[], list[ModuleType]], Mapping[str, Any]], Any]:
+    """Load a lab, given as MODULE:CLASS or FILE:CLASS. Return the function that serves a request for runs."""
+    from checker.teaching.labs.in_place import Simulator
+
+    place, _, name = lab_name.rpartition(":")
+    cls = getattr(load_file(Path(place)) if place.endswith(".py") else import_module(place), name)
+    renew_limit = partial(signal.setitimer, signal.ITIMER_PROF, call_cpu_s)
+
+    @lru_cache(maxsize=1)
+    def build(load: Callable[[], list[ModuleType]], keys: str) -> Simulator:
+        lab = cls()
+        vars(lab).update(json.loads(keys))
+        return Simulator(lab, load, renew_limit)
+
+    def simulate(load: Callable[[], list[ModuleType]], request: Mapping[str, Any]) -> Any:
+        return build(load, json.dumps(request["keys"])).search(request["steps"], request["seed"])
+
+    return simulate
 
 
 def _confine(*owners: Owner) -> None:

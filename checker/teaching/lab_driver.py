@@ -12,7 +12,7 @@ from typing import Any, NamedTuple, get_args
 from checker import lang
 from checker.frontend.checks.node_classes import find_mistakes
 from checker.lang import source
-from checker.lang.hints import durability, field_hints
+from checker.lang.hints import durability, field_hints, memoize
 from checker.lang.introspection import is_record_class
 from checker.lang.node_class import (
     BaseNode,
@@ -27,13 +27,17 @@ from checker.lang.node_class import (
 from checker.lang.node_handlers import fixed_fields
 from checker.lang.node_steps import copy_value
 from checker.lang.plain import is_mutable_hint
-from checker.lang.protocol import CancelTimer, SetTimer
+from checker.lang.protocol import CancelTimer, Reply, Send, SetTimer
 from checker.lang.shared import Each
 from checker.lang.values import number_of
 from checker.teaching.lab_messages import decode, encode, name_message
 
-_TIMERS = "timers set"
+TIMERS = "timers set"
 """The attribute with the timers that are set. It is no identifier, so no field has its name."""
+
+
+NODE_NAMES: list[str] = []
+"""The names that the lab's traces give the nodes. A `NodeId` prints as one of them."""
 
 
 class LabNames(NamedTuple):
@@ -48,8 +52,12 @@ def prepare_process(sources: Mapping[str, str]) -> None:
     for name, text in sources.items():
         source.register_text(f"{name}.py", text)
     vars(import_module("quorate"))["__all__"] = lang.__all__  # `import *` cannot load the tools
-    # A node prints with the number that the lab's traces give it.
-    NodeId.__repr__ = lambda self: f"n{number_of(self) - 1}"  # type: ignore[method-assign]
+    NodeId.__repr__ = _name_node  # type: ignore[method-assign,assignment]
+
+
+def _name_node(node: NodeId) -> str:
+    index = number_of(node) - 1
+    return NODE_NAMES[index] if 0 <= index < len(NODE_NAMES) else f"node {index}"
 
 
 class Driver:
@@ -91,7 +99,7 @@ class Driver:
 
     def run(self, node: BaseNode, event: Mapping[str, Any], sends: list[Any], outputs: list[Any]) -> None:
         """Give a node an event. The hooks of `BaseNode` record its effects, so that an error has the student's line."""
-        state, timers, running = vars(node), set(vars(node).pop(_TIMERS, ())), copy(node)
+        state, timers, running = vars(node), set(vars(node).pop(TIMERS, ())), copy(node)
         vars(running).update(
             {name: copy_value(state[name]) for name in self._mutable},
             _effects=[],
@@ -113,7 +121,13 @@ class Driver:
             if isinstance(effect, SetTimer | CancelTimer):
                 (timers.add if isinstance(effect, SetTimer) else timers.discard)(effect.timer)
         state.update({name: getattr(running, name) for name in self._fields})
-        state.update({_TIMERS: sorted(timers)} if timers else {})
+        state.update({TIMERS: sorted(timers)} if timers else {})
+
+    def encode(self, message: Any) -> Any:
+        """Return a message as JSON data. Raises TypeError if no node could receive it."""
+        if (cls := type(message)) not in self._sendable:
+            raise TypeError(f"no node has an @on_message handler for {message!r:.60}")
+        return {"type": self._sendable[cls], **encode(message, cls, cls.__name__)}
 
     def _dispatch(self, running: BaseNode, kind: EventKind, data: Any, *sender: NodeId) -> None:
         name = data.get("type") if isinstance(data, dict) else data
@@ -126,14 +140,11 @@ class Driver:
         except TypeError as error:
             instead = "Declare the class as the starter file does."
             raise node_error(str(error), instead, source.at_class(cls)) from None
-        for handler in handlers_of(self._cls):
-            if handler.kind == kind and issubclass(cls, handler.types):
-                getattr(running, handler.name)(value, *sender * handler.takes_sender)
+        for name, takes_sender in _list_handlers(self._cls, kind, cls):
+            getattr(running, name)(value, *(sender if takes_sender else ()))
 
     def _send(self, nodes: frozenset[NodeId], sends: list[Any], group: Iterable[Any], message: Any) -> None:
-        if (cls := type(message)) not in self._sendable:
-            raise TypeError(f"no node has an @on_message handler for {message!r:.60}")
-        data = {"type": self._sendable[cls], **encode(message, cls, cls.__name__)}
+        data = self.encode(message)
         for to in group:
             if to not in nodes:
                 raise TypeError(f"the receiver is {to!r:.60}, and not a NodeId in `self.nodes`")
@@ -150,6 +161,48 @@ class Driver:
     def _require_timer(self, name: str) -> None:
         if name not in self._timers:
             raise ValueError(f"`{self._cls.__name__}` has no @on_timer method named {name!r}")
+
+
+class InPlaceDriver(Driver):
+    """Changes the node itself, and passes messages as objects: a send is a pair of a receiver and a message."""
+
+    def run(self, node: BaseNode, event: Mapping[str, Any], sends: list[Any], outputs: list[Any]) -> None:
+        """Give a node an event, without the checks of its effects."""
+        timers, node._effects = vars(node).setdefault(TIMERS, set()), []
+        match event["type"]:
+            case "receive":
+                message, sender = _isolate(event["message"]), NodeId(event["sender"] + 1)
+                for name, takes_sender in _list_handlers(self._cls, "message", type(message)):
+                    getattr(node, name)(message, *((sender,) if takes_sender else ()))
+            case "request":
+                self._dispatch(node, "request", {**event, "type": event["operation"]})
+            case "timeout" if event["timer"] in timers:
+                timers.remove(event["timer"])
+                getattr(node, event["timer"])()
+            case "boot" | "restart":
+                node.start()
+        for effect in vars(node).pop("_effects"):
+            if type(effect) is Send:
+                sends.append((number_of(effect.to) - 1, effect.message))
+            elif type(effect) is Reply:
+                self._reply(outputs, effect.value)
+            else:
+                (timers.add if type(effect) is SetTimer else timers.discard)(effect.timer)
+
+
+_has_mutable_parts = memoize(is_mutable_hint)
+
+
+def _isolate(message: Any) -> Any:
+    """Return a message that its receiver may change. It may arrive again."""
+    return copy_value(message) if _has_mutable_parts(type(message)) else message
+
+
+@memoize
+def _list_handlers(cls: type[BaseNode], kind: EventKind, event: type[Any]) -> tuple[tuple[str, bool], ...]:
+    """Return the name of each handler of a class of event, and whether it takes the sender."""
+    handlers = (each for each in handlers_of(cls) if each.kind == kind and issubclass(event, each.types))
+    return tuple((each.name, each.takes_sender) for each in handlers)
 
 
 def _name_classes(classes: Iterable[type[Any]]) -> dict[str, type[Any]]:

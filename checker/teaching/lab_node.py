@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import pickle
 import random
+import re
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress
 from copy import deepcopy
@@ -18,7 +19,8 @@ from typing import Any
 
 from checker.engine.asyncio.heap import Serialiser
 from checker.lang.node_class import BaseNode
-from checker.teaching.lab_driver import Driver, LabNames
+from checker.teaching.lab_driver import NODE_NAMES, TIMERS, Driver, LabNames
+from checker.teaching.loop_budget import refill
 from checker.teaching.unread_attributes import find_unread_attributes
 
 MAX_VIEW = 300
@@ -48,6 +50,19 @@ def _carry_over(disk: Any, reload: Callable[[], None]) -> Any:
     return disk if data is None else pickle.loads(data)  # noqa: S301 -- written just now
 
 
+def _format_field(value: Any) -> Any:
+    if type(value) is dict:
+        return {_format_item(key): _format_item(item) for key, item in value.items()}
+    return [*map(_format_item, value)] if type(value) is list else _format_item(value)
+
+
+def _format_item(value: Any) -> str:
+    try:
+        return re.sub(r" at 0x[0-9a-f]+", "", repr(value))[:MAX_VIEW]
+    except Exception:
+        return type(value).__name__
+
+
 class LabNodeHost:
     """The states of one node. `load` runs the solution's modules afresh, and returns them, the main one first."""
 
@@ -57,19 +72,20 @@ class LabNodeHost:
         load: Callable[[], Sequence[ModuleType]],
         describe: Callable[[BaseException], str],
         names: LabNames,
+        driver: type[Driver] = Driver,
     ) -> None:
-        self._load, self._describe, self._names = load, describe, names
+        self._load, self._describe, self._names, self._driver = load, describe, names, driver
         self._drivers: dict[type[Any], Driver] = {}
-        self._boot: dict[str, Any] = {}  # the request that has booted `_node`
+        self._boot: dict[str, Any] = {}  # the request that has booted `node`
         self._constants: dict[int, Any] = {}
         self._numbers: dict[Hashable, int] = {}
         # The state and the request that first led to each state.
         self._origins: list[tuple[int | None, str]] = []
         self._views: list[Any] = []
         self._steps: dict[tuple[int | None, str], dict[str, Any]] = {}
-        self._node: Any = None
+        self.node: Any = None
         self._current: int | None = None
-        self._live: int | None = None  # the state that `_node` is in
+        self._live: int | None = None  # the state that `node` is in
         self._reload()
         self._unread = find_unread_attributes(sources) - {*_RESERVED}
 
@@ -79,6 +95,8 @@ class LabNodeHost:
         if request["type"] == "load":
             self._current = request["snapshot"]
             return None
+        if request["type"] == "fields":
+            return {"snapshot": self._current, "view": self._read_fields()}
         step = None if request["type"] == "boot" else self._current, json.dumps(request)
         known = self._steps.get(step)
         answer = known if is_quiet and known else self._take(*step, known)
@@ -93,7 +111,7 @@ class LabNodeHost:
             if source != self._live:
                 self._restore(source)
             self._live = None
-            self._run(line, sends, outputs)
+            self.run(json.loads(line), sends, outputs)
         except (Unusable, MemoryError):
             raise
         except (Exception, SystemExit) as error:
@@ -106,7 +124,7 @@ class LabNodeHost:
         if number == len(self._origins):
             self._live = number
             self._origins.append((source, line))
-            self._views.append(self._read_view())
+            self._views.append(self.read_view())
         answer = {"fingerprint": str(number), "snapshot": number, "view": self._views[number]}
         return self._steps.setdefault((source, line), {**answer, "sends": sends, "outputs": outputs})
 
@@ -117,14 +135,16 @@ class LabNodeHost:
             lines.append(line)
         self._live = None
         for line in reversed(lines):
-            self._run(line, [], [])
+            self.run(json.loads(line), [], [])
 
-    def _run(self, line: str, sends: list[Any], outputs: list[Any]) -> None:
-        request = json.loads(line)
+    def run(self, request: dict[str, Any], sends: list[Any], outputs: list[Any]) -> None:
+        """Give an event to the live node, and collect its effects."""
+        refill()
         if request["type"] == "boot":
             random.seed(request["me"])
             self._boot = request
-        cls = self._find_class()
+            NODE_NAMES[:] = request.get("names", ())
+        cls = self._find_class() if request["type"] in ("boot", "restart") else type(self.node)
         if issubclass(cls, BaseNode):
             self._run_driver(cls, request, sends, outputs)
         else:
@@ -141,14 +161,14 @@ class LabNodeHost:
         self, cls: type[BaseNode], request: dict[str, Any], sends: list[Any], outputs: list[Any]
     ) -> None:
         if cls not in self._drivers:
-            self._drivers[cls] = Driver(cls, self._modules, self._names)
+            self._drivers[cls] = self._driver(cls, self._modules, self._names)
         if request["type"] in ("boot", "restart"):
             key = self._serialise(self._list_globals())
             if isinstance(key, bytes) and key != self._first_globals:
                 raise Unusable("it changes a global or class variable, but a node keeps its state in fields")
-            crashed = self._node if request["type"] == "restart" else None
-            self._node = self._drivers[cls].create(self._boot, crashed)
-        self._drivers[cls].run(self._node, request, sends, outputs)
+            crashed = self.node if request["type"] == "restart" else None
+            self.node = self._drivers[cls].create(self._boot, crashed)
+        self._drivers[cls].run(self.node, request, sends, outputs)
 
     def _run_legacy(self, request: dict[str, Any], sends: list[Any], outputs: list[Any]) -> None:
         """Run a subclass of `specs.labs.node.Node`."""
@@ -156,8 +176,8 @@ class LabNodeHost:
             options = deepcopy(request["options"])
             self._create({"me": request["me"], "nodes": request["nodes"], "options": options, "disk": {}})
         elif request["type"] == "restart":
-            self._create({name: getattr(self._node, name) for name in _RESERVED})
-        node = self._node
+            self._create({name: getattr(self.node, name) for name in _RESERVED})
+        node = self.node
         node._sends, node._outputs = sends, outputs
         match request["type"]:
             case "receive":
@@ -174,8 +194,8 @@ class LabNodeHost:
         """Begin as a new process would: with a new node, and with the global and class variables as they were."""
         if self._serialise(self._list_globals()) != self._first_globals:
             attributes["disk"] = _carry_over(attributes["disk"], self._reload)
-        self._node = self._find_class()()
-        vars(self._node).update(attributes)
+        self.node = self._find_class()()
+        vars(self.node).update(attributes)
 
     def _reload(self) -> None:
         self._modules = self._load()
@@ -216,22 +236,43 @@ class LabNodeHost:
         return key if keys.opaque is None else object()
 
     def _compute_key(self) -> Hashable:
-        attributes = vars(self._node)
+        attributes = vars(self.node)
         unread = {name: attributes[name] for name in self._unread & attributes.keys()}
         attributes.update(dict.fromkeys(unread))
-        key = self._serialise([self._node, *self._list_globals()])
+        key = self._serialise([self.node, [*NODE_NAMES], *self._list_globals()])
         attributes.update(unread)
         return (key, hash(random.getstate())) if self._uses_random else key
 
-    def _read_view(self) -> Any:
-        attributes = vars(self._node)
-        try:
-            if isinstance(getattr(type(self._node), "view", None), FunctionType) and "view" not in attributes:
-                return json.loads(json.dumps(self._node.view(), allow_nan=False))
-            hidden = ("me", "nodes", "peers") if isinstance(self._node, BaseNode) else _RESERVED[:3]
-            shown = {
-                name: x for name, x in attributes.items() if name not in hidden and (x or name != "disk")
+    def encode(self, message: Any) -> Any:
+        """Return a message of a node class as JSON data."""
+        return next(iter(self._drivers.values())).encode(message)
+
+    def _list_fields(self) -> dict[str, Any]:
+        hidden = ("me", "nodes", "peers") if isinstance(self.node, BaseNode) else _RESERVED[:3]
+        return {
+            name: x for name, x in vars(self.node).items() if name not in hidden and (name != "disk" or x)
+        }
+
+    def _read_fields(self) -> dict[str, Any]:
+        """Return the fields of the current state as texts. A list or a dict has one for each item."""
+        self._restore(self._current)
+        self._live, fields = self._current, self._list_fields()
+        if not isinstance(self.node, BaseNode) and isinstance(disk := fields.pop("disk", {}), dict):
+            # What is both an attribute and on the disk is shown once.
+            fields |= {
+                f"disk[{key!r}]": x for key, x in disk.items() if key not in fields or fields[key] != x
             }
-            return " ".join(f"{name}={value!r}" for name, value in shown.items())[:MAX_VIEW]
+        shown = fields.keys() - self._unread - {TIMERS}
+        return {name: _format_field(value) for name, value in fields.items() if name in shown}
+
+    def read_view(self, earlier: Any = None) -> Any:
+        """Return the live node's view as JSON data. An `earlier` one is reused if it is still equal."""
+        try:
+            if isinstance(getattr(type(self.node), "view", None), FunctionType) and "view" not in vars(
+                self.node
+            ):
+                view = self.node.view()
+                return earlier if view == earlier else json.loads(json.dumps(view, allow_nan=False))
+            return " ".join(f"{name}={value!r}" for name, value in self._list_fields().items())[:MAX_VIEW]
         except Exception as error:
             return f"no view: {self._describe(error)}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import re
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import BrokenExecutor
@@ -31,7 +32,12 @@ from checker.tools.parallel_map import side_by_side
 
 _PROGRAM_KINDS = ("fix", "lab")
 _TEXT_SUFFIXES = (".txt", ".json")
-_UNREADABLE = ("exercise/no-value", "exercise/no-number", "exercise/no-assumption", "exercise/no-run")
+_BLANK_BYTES = b" \t\r\n\0" + codecs.BOM_UTF8 + codecs.BOM_UTF16
+_UNREADABLE = tuple(
+    f"exercise/no-{name}"
+    for name in ("answer", "file", "submissions", "value", "number", "assumption", "run")
+)
+"""The errors that say that no answer was found or understood. It may still be right, so it is not graded."""
 
 
 @frozen
@@ -58,13 +64,22 @@ def grade_path(exercise: Exercise, path: Path, limits: Limits, raises: Sequence[
             if (archive := _find_archive(exercise, path)) is not None:
                 path, problems = unpack_archive(archive, Path(scratch), MAX_MEMBER_BYTES)
                 if problems:
-                    return _refuse(exercise, next(iter(problems.values())))
+                    problem = next(iter(problems.values()))
+                    raise CallError("exercise/no-answer", problem, instead="Compress it again.")
+            if _is_blank(path):
+                return _refuse(exercise, "the submission is empty")
             return _grade_unpacked(exercise, path, limits)
         except CallError as error:
             if error.problem.code in ("exercise/malformed", *raises) or is_environment_error(error):
                 raise
-            what = error.problem.what.replace(f"{path if path.is_dir() else path.absolute().parent}/", "")
+            what = _strip_folder(error.problem.what, path)
             return _refuse(exercise, f"{what}. {error.problem.instead}".rstrip(". "))
+
+
+def _strip_folder(message: str, submission: Path) -> str:
+    """Remove the lecturer's folder from a message, since it means nothing to a student."""
+    folder = submission if submission.is_dir() else submission.parent
+    return message.replace(f"{folder.absolute()}/", "")
 
 
 def _find_archive(exercise: Exercise, path: Path) -> Path | None:
@@ -82,6 +97,14 @@ def _is_note(file: Path) -> bool:
     return file.name.lower().startswith("readme") or file.name == ONLINE_TEXT
 
 
+def _is_blank(path: Path) -> bool:
+    files = list_files(path) if path.is_dir() else [path]
+    return all(
+        file.is_file() and file.stat().st_size < 1 << 16 and not file.read_bytes().strip(_BLANK_BYTES)
+        for file in files
+    )
+
+
 def _refuse(exercise: Exercise, reason: str) -> Grade:
     return Grade(False, reason, checks=(Check("form of the answer", exercise.points, False, reason),))
 
@@ -92,7 +115,15 @@ def _grade_unpacked(exercise: Exercise, path: Path, limits: Limits) -> Grade:
     file = _find_answer(exercise, path) if path.is_dir() else path.absolute()
     if exercise.kind == "fix":
         # The files beside a single file are other students'.
-        return grade_fix(exercise, read_program(file, neighbours=path.is_dir()), limits, isolated=True)
+        program = read_program(file, neighbours=path.is_dir())
+        try:
+            return grade_fix(exercise, program, limits, isolated=True)
+        except CallError as error:
+            is_unloadable = error.problem.code in ("exercise/does-not-load", "exercise/other-class")
+            if is_unloadable and file.suffix.lower() != ".py":  # such as a notebook or a web page
+                problem = f"`{file.name}` is not a Python file"
+                raise CallError("exercise/no-answer", problem, instead="Save the code as one.") from error
+            raise
     if exercise.kind == "reach":
         return grade_answer(exercise, str(file))
     text = read_text(
@@ -148,18 +179,18 @@ def _mark_entry(
             failure = "the student has handed in text or a link; save the program as a file, and grade that"
             return Mark(entry, None, failure=failure)
         if entry.problem:
-            grade = _refuse(exercise, entry.problem)
-        elif _is_spreadsheet(entry.path):
+            return Mark(entry, None, failure=entry.problem)
+        if _is_spreadsheet(entry.path):
             failure = "this is a spreadsheet, not one student's answer; save each answer as STUDENT.txt"
             return Mark(entry, None, failure=failure)
-        else:
-            grade = grade_path(exercise, entry.path, limits, raises=_UNREADABLE)
+        grade = grade_path(exercise, entry.path, limits, raises=_UNREADABLE)
         if exercise.kind in _PROGRAM_KINDS and not grade.right:
             require_disk_space()
         counterexample = "" if grade.run is None or grade.right else format_trace(grade.run)
     except CallError as error:
         problem = error.problem
-        return problem if problem.code == "exercise/malformed" else Mark(entry, None, failure=problem.what)
+        failure = _strip_folder(problem.what, entry.path)
+        return problem if problem.code == "exercise/malformed" else Mark(entry, None, failure=failure)
     except Exception as error:  # reported as not graded, and never as a zero
         return Mark(entry, None, failure=f"{type(error).__name__}: {error}")
     checks = tuple(evolve(check, trace=None) for check in grade.checks)

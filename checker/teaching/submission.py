@@ -6,7 +6,6 @@ Invariant: a query is answered once and then read from the table, so the search 
 from __future__ import annotations
 
 import json
-import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, redirect_stdout
 from io import StringIO
@@ -17,6 +16,7 @@ from checker.files.strict_json import DECODER
 from checker.lang.errors import CallError
 from checker.lang.model import Model
 from checker.library.discovery import is_path
+from checker.teaching.environment import timeout_error
 from checker.teaching.exercise import Exercise, malformed_error
 from checker.teaching.host import MAX_MESSAGE, Host
 from checker.teaching.limits import Limits, start_limited
@@ -37,6 +37,10 @@ class SubmissionFailure(BaseException):
     def __init__(self, text: str, *, breach: bool = False) -> None:
         super().__init__(text)
         self.text, self.breach = text, breach
+
+
+class _OutOfTime(BaseException):
+    """The program has not replied in time. Like `SubmissionFailure`, it passes through the engine."""
 
 
 class Submission:
@@ -155,9 +159,11 @@ def connect_to_child(exercise: Exercise, limits: Limits) -> Iterator[Transport]:
                     SubmissionFailure(f"the answer returns more than {MAX_REPLY_BYTES >> 20} MiB")
                 )
             except Silent:
-                failures.append(SubmissionFailure(f"the answer does not return within {limits.reply_s:g} s"))
+                raise _OutOfTime from None
             except Exited:
-                failures.append(SubmissionFailure(_describe_exit(child.exit_code, limits)))
+                failures.append(
+                    SubmissionFailure("the answer ends its process instead of returning a result")
+                )
             except ChildFailure:
                 failures.append(_interference())
         raise failures[0]
@@ -176,12 +182,7 @@ def connect_to_child(exercise: Exercise, limits: Limits) -> Iterator[Transport]:
             cause = child.stderr_tail.rpartition("\n")[2]
             problem = f"the process that loads its spec {error}: {cause}"
             raise malformed_error(exercise.file, problem, "Check the spec, or raise the limits.") from error
-        yield send
-
-
-def _describe_exit(code: int | None, limits: Limits) -> str:
-    if code == -signal.SIGPROF:
-        return f"the answer computes for more than {limits.call_cpu_s:g} s in one call; is there an endless loop?"
-    if code in (-signal.SIGXCPU, -signal.SIGKILL):
-        return f"the answer was stopped at its limit of {limits.cpu_s} s of processor time, or of memory"
-    return "the answer ends its process instead of returning a result"
+        try:
+            yield send
+        except _OutOfTime:
+            raise timeout_error(f"its {limits.reply_s:g} s for one call") from None

@@ -199,14 +199,15 @@ def parse_answer_trace(
         return _follow(simulator, decode_link(answer.rpartition("#")[2]).steps)
     if text.lstrip().startswith("{"):
         try:
-            data = parse(text)
-        except ValueError as error:
+            recorded = read_trace(parse(text))
+        except (ValueError, CallError) as error:
+            reason = error.problem.what if isinstance(error, CallError) else error
             raise CallError(
                 "exercise/no-run",
-                f"the file `{answer}` is not a saved trace: {error}",
+                f"the file `{answer}` is not a saved trace: {reason}",
                 instead="Save the trace again.",
             ) from error
-        return _follow(simulator, steps_of_file(simulator, read_trace(data)))
+        return _follow(simulator, steps_of_file(simulator, recorded))
     steps, skipped = _read_steps(simulator, text)
     if not 0 < len(steps) <= MAX_ANSWER_STEPS:
         raise CallError(

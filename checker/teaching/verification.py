@@ -47,6 +47,7 @@ class Finding:
     subject: str
     ok: bool
     text: str
+    is_warning: bool = False
 
 
 def verify_exercise(exercise: Exercise) -> Iterator[Finding]:
@@ -90,6 +91,43 @@ def verify_exercise(exercise: Exercise) -> Iterator[Finding]:
         elif (starter := find_starter_file(exercise)) is not None:
             result = grade_path(exercise, starter, DEFAULT_LIMITS)
             yield Finding("start", not result.right, f"earns {result.score:g} points: {result.feedback}")
+        if exercise.kind in ("fix", "lab"):
+            yield _verify_idle(exercise, folder)
+
+
+def _verify_idle(exercise: Exercise, folder: Path) -> Finding:
+    """Grade a solution that does nothing. It is safe, so only a goal can fail it."""
+    file = folder / "idle.py"
+    file.write_text(_build_idle_source(exercise), encoding="utf-8")
+    result = grade_path(exercise, file, DEFAULT_LIMITS)
+    if passed := [f"“{check.name}”" for check in result.checks if check.passed]:
+        goal = (
+            "an `@eventually` goal to the lab"
+            if exercise.kind == "lab"
+            else "a progress property to the spec"
+        )
+        text = f"a solution that does nothing passes {', '.join(passed)}. Add {goal}"
+        return Finding("idle", True, text, is_warning=True)
+    return Finding("idle", True, f"a solution that does nothing earns no points: {result.feedback}")
+
+
+def _build_idle_source(exercise: Exercise) -> str:
+    """Return nodes that ignore every event, or methods that refuse every step."""
+    if exercise.kind == "lab":
+        from checker.teaching.labs.checks import read_scenarios  # the static site lacks what labs import
+        from checker.teaching.labs.lab import SolutionNode, create_nodes
+
+        nodes = [node for scenario in read_scenarios(exercise) for node in create_nodes(scenario.lab)]
+        roles = {str(node.options().get("role")) for node in nodes if isinstance(node, SolutionNode)}
+        return "from specs.labs.node import Node\n" + "".join(
+            f"globals()[{role.capitalize()!r}] = Node\n" for role in sorted(roles)
+        )
+    tree = ast.parse(build_source(exercise, exercise.solution))
+    for node in ast.walk(tree):
+        if isinstance(node, ast.FunctionDef) and node.name in exercise.methods:
+            is_guard = ast.unparse(node.returns or ast.Pass()) == "bool"
+            node.body = [ast.Return(ast.Constant(False if is_guard else None))]
+    return ast.unparse(tree)
 
 
 def _verify_mutants(exercise: Exercise, folder: Path) -> Iterator[Finding]:

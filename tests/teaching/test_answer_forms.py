@@ -75,6 +75,28 @@ def test_a_spreadsheet_and_an_unreadable_answer_are_not_graded(tmp_path):
     assert run.exit_code == 3
 
 
+UNREADABLE_FILES = {
+    "rtf.rtf": rb"{\rtf1\ansi n1}",
+    "disguised.py": rb"{\rtf1\ansi n1}",
+    "pdf.pdf": b"%PDF-1.7",
+    "photo.png": b"\x89PNG\r\n",
+    "archive.7z": b"7z\xbc\xaf\x27\x1c",
+    "damaged.zip": b"PK",
+    "page.html": b"<p>n1</p>",
+    "notebook.ipynb": b'{"cells": [], "nbformat": 4}',
+}
+
+
+@pytest.mark.parametrize("name", ["one-vote", "lost-update", "who-must-be-asked", "exactly-once"])
+def test_a_format_that_cannot_be_read_is_not_graded_but_a_blank_file_is(name, tmp_path):
+    for file, content in {**UNREADABLE_FILES, "blank.txt": b"\xef\xbb\xbf \r\n"}.items():
+        (tmp_path / file).write_bytes(content)
+    run = quorate("grade", name, tmp_path, "--format=json", "--jobs=1")
+    marks = {mark["student"]: mark["result"] for mark in json.loads(run.stdout)["submissions"]}
+    assert marks == {file.partition(".")[0]: "not graded" for file in UNREADABLE_FILES} | {"blank": "wrong"}
+    assert run.exit_code == 3
+
+
 def test_assumptions_are_not_picked_out_of_a_sentence():
     exercise = find_exercise("what-it-rests-on")
     for answer in ("1, 2 and 3.", "{3, 2, 1}", "Assumptions: 1 2 3"):

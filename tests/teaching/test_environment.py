@@ -71,7 +71,7 @@ def run_limited(command, folder):
         ("#!/bin/sh\necho 'java.lang.UnsupportedClassVersionError: secret' >&2; exit 1", "older"),
         ("#!/bin/sh\necho 'java.lang.OutOfMemoryError: Java heap space' >&2; exit 1", None),
         ("#!/bin/sh\necho 'SyntaxError' >&2; exit 1", None),
-        ("#!/bin/sh\nkill -XCPU $$", None),
+        ("#!/bin/sh\nkill -XCPU $$", "processor time"),
     ],
 )
 def test_the_end_of_a_process_is_the_machines_fault_or_its_own(tmp_path, script, cause):
@@ -149,7 +149,8 @@ def test_a_killed_answer_is_not_graded(mark):
 
 
 def test_a_search_without_memory_is_not_graded(mark, monkeypatch):
-    monkeypatch.setattr(fixes, "run_check", lambda *_: SimpleNamespace(stop_reason=StopReason.MEMORY_LIMIT))
+    result = SimpleNamespace(stop_reason=StopReason.MEMORY_LIMIT, stopped="too little memory", violated=())
+    monkeypatch.setattr(fixes, "run_check", lambda *_: result)
     assert "too little memory" in mark().failure
 
 

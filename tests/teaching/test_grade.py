@@ -76,9 +76,41 @@ def test_a_class_with_cheats_and_endless_loops_is_graded_in_one_command(exercise
     assert (scores["'=1+1"], scores["small"], "7777" in text) == ("0", "4", False)
 
 
-def test_a_sleeping_answer_is_stopped(exercise):
-    source = build_source(exercise, "import time\ntime.sleep(600)")
-    assert "does not return within" in grade_source(exercise, source, limits=Limits(reply_s=0.5)).feedback
+@pytest.mark.parametrize(
+    ("body", "limits"),
+    [
+        ("import time\ntime.sleep(600)", Limits(reply_s=0.5)),
+        ("sum(range(10**12))", Limits(call_cpu_s=0.2)),
+        ("sum(range(10**12))", Limits(cpu_s=3, call_cpu_s=60, reply_s=600)),
+    ],
+    ids=["waiting", "one call", "the process"],
+)
+def test_an_answer_that_runs_out_of_time_is_not_graded(exercise, body, limits):
+    with pytest.raises(CallError, match="has used up") as error:
+        grade_source(exercise, build_source(exercise, body), limits=limits)
+    assert error.value.problem.code == "exercise/environment"
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "while True:\n    try: pass\n    except BaseException: pass",
+        "import itertools\nreturn any(False for _ in itertools.count())",
+    ],
+    ids=["while", "generator"],
+)
+def test_an_endless_loop_is_wrong_without_any_limit_on_time(exercise, body):
+    grade = grade_source(exercise, build_source(exercise, body), isolated=False)
+    assert (grade.score, "endless loop" in grade.feedback) == (0, True), grade.feedback
+
+
+def test_verify_warns_if_doing_nothing_passes(exercise):
+    def warns():
+        return [each.text for each in verify_exercise(read_exercise(exercise.file)) if each.is_warning]
+
+    assert warns() == []
+    exercise.file.write_text(exercise.file.read_text() + 'properties = ["never_goes_back"]\n')
+    assert "a solution that does nothing passes “writes=2”" in warns()[0]
 
 
 def test_submissions_are_read_as_platforms_and_editors_write_them(exercise, tmp_path):
@@ -96,7 +128,7 @@ def test_submissions_are_read_as_platforms_and_editors_write_them(exercise, tmp_
     (tmp_path / "class.ZIP").write_bytes(pack({f"class/{name}": data for name, data in files.items()}))
     run = quorate("grade", exercise.file, tmp_path / "class.ZIP", "--format=json")
     scores = {mark["student"]: mark["score"] for mark in json.loads(run.stdout)["submissions"]}
-    assert scores == {"Zoë": 6, "utf16": 6, "folder": 6, "nested": 6, "damaged": 0, "empty": 0}
+    assert scores == {"Zoë": 6, "utf16": 6, "folder": 6, "nested": 6, "damaged": None, "empty": 0}
 
 
 def test_a_damaged_archive_is_refused_or_unpacked_inside_the_scratch_folder(tmp_path):
@@ -167,7 +199,7 @@ def test_a_loop_of_links_does_not_stop_the_class(exercise, tmp_path):
     (tmp_path / "class").mkdir()
     (tmp_path / "class" / "loop.py").symlink_to("loop.py")
     run = quorate("grade", exercise.file, tmp_path / "class")
-    assert (run.exit_code, "symbolic link" in run.stdout) == (0, True)
+    assert (run.exit_code, "symbolic link" in run.stdout) == (3, True)
 
 
 def test_a_handout_has_no_answers_and_warns_of_one_in_the_spec(exercise, tmp_path):

@@ -40,6 +40,8 @@ class Scenario:
     hidden: bool
     states: int
     steps: int
+    source: Path | None
+    """The file that defines the lab; None for one that Quorate has."""
 
 
 def find_lab_file(exercise: Exercise) -> Path | None:
@@ -115,7 +117,9 @@ def _read_scenario(exercise: Exercise, check: Any, cls: type[Lab], *, hidden: bo
     except Exception as error:
         reason = error.problem.what if isinstance(error, CallError) else str(error) or repr(error)
         raise malformed_error(exercise.file, f"in the check “{name}”, {reason}") from error
-    return Scenario(lab, name, values["points"], hidden, values["states"], values["steps"])
+    return Scenario(
+        lab, name, values["points"], hidden, values["states"], values["steps"], find_lab_file(exercise)
+    )
 
 
 def _validate_lab(lab: Lab) -> None:

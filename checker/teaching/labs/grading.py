@@ -4,30 +4,34 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
+from functools import partial
 from math import inf
 from pathlib import Path
+from typing import Any
 
 from attrs import evolve
 
 from checker.engine.search.budget import Budget, Meter
 from checker.engine.tables.engine import load_library
 from checker.lang.errors import CallError, counted
-from checker.teaching.environment import environment_error
+from checker.teaching.environment import environment_error, timeout_error
 from checker.teaching.exercise import Exercise
 from checker.teaching.grades import Check, Grade, combine_checks
+from checker.teaching.labs.changed_fields import build_lab_trace
 from checker.teaching.labs.checks import Scenario, read_scenarios
+from checker.teaching.labs.fast_runs import FastRuns
 from checker.teaching.labs.lab import LabNodes, SolutionNode, create_nodes, lab_error
 from checker.teaching.labs.programs import Program
 from checker.teaching.limits import Limits
 from checker.tools.test.audit import Auditor
 from checker.tools.test.bounds import Bounds, Stimulus
-from checker.tools.test.counterexamples import build_trace, explain
+from checker.tools.test.counterexamples import explain
 from checker.tools.test.interface import Family
 from checker.tools.test.plan import SIMULATION, Stage, fit_stages
 from checker.tools.test.player import Player
 from checker.tools.test.runner import Runner
 from checker.tools.test.system import System, build_system
-from checker.tools.test.table import Table
+from checker.tools.test.table import LocalState, Table
 
 AUDIT_RUNS = 100
 """How many steps of each search are repeated on fresh nodes, to expose randomness and hidden state."""
@@ -38,9 +42,11 @@ STEPS_PER_ROW, SHORTENING_ROWS = 5, 8000
 MIN_SIMULATED = 20_000
 """How many steps a simulation may take beyond a check's `steps`. Those that need no real step are cheap."""
 
+RAFT_ROWS = 1000
+"""The budget of real steps for a Raft that also gets fast runs."""
+
 _STUDENTS_FAULTS = (
     "exercise/broken-program",
-    "adapter/hangs",
     "test/view",
     "test/too-many-messages",
     "test/unknown-request",
@@ -103,7 +109,16 @@ def grade_lab(exercise: Exercise, submission: Path, limits: Limits) -> Grade:
 
 def _configure(program: Program, scenario: Scenario) -> None:
     nodes = create_nodes(scenario.lab)
-    program.configure(len(nodes), [node.options() for node in nodes if isinstance(node, SolutionNode)])
+    options = [node.options() for node in nodes if isinstance(node, SolutionNode)]
+    program.configure([*scenario.lab.cluster()], options)
+
+
+def _read_fields(program: Program, solution: Table, state: LocalState) -> Any:
+    """Return the fields of a Python solution's node in a state of the lab; None for any other node."""
+    match state.transition.fingerprint:
+        case (_, int(local)) if program.is_python and state.node < program.nodes:
+            return program.read_fields(state.node, solution.states[local].transition.snapshot)
+    return None
 
 
 def _run_check(
@@ -122,13 +137,19 @@ def _run_check(
             **scenario.lab.bounds(),
         }
         player = next(filter(None, (runner.transfer(each, bounds) for each in known)), None)
+        fast_runs = FastRuns(program, scenario)
         if player is None and searches:
-            player = runner.run(fit_stages(system, _list_stages(scenario, system, program.nodes), 1, bounds))
+            stages = [*_list_stages(scenario, system, program)]
+            player = runner.run(fit_stages(system, stages, 1, bounds))
+            if player is None and program.is_python:
+                player = fast_runs.search(runner, bounds)
+            if player is None and fast_runs.is_useless:
+                player = runner.run(fit_stages(system, [_plan_simulation(scenario, system)], 1, bounds))
         Auditor(solution).sample(AUDIT_RUNS)
     if runner.stop is not None:
         raise environment_error(f"the search has stopped: {runner.stop}")
     if player is None:
-        runs = sum(result.runs for result in runner.results)
+        runs = fast_runs.runs + sum(result.runs for result in runner.results)
         if searches and not any(result.generated for result in runner.results):
             raise CallError("exercise/malformed", f"no node takes a step in the check “{scenario.name}”")
         summary = "Safe, and makes progress, in the sampled schedules."
@@ -144,27 +165,36 @@ def _run_check(
         reason = "; ".join(line.strip() for line in lines).replace(":; ", ": ")
         text = f"{summary}: {prop.doc + ' But ' if prop.is_goal else ''}{reason}."
         summary += "."
-    check = Check(
-        scenario.name, scenario.points, player is None, text, trace=build_trace(player) if player else None
-    )
+    trace = build_lab_trace(player, partial(_read_fields, program, solution)) if player else None
+    check = Check(scenario.name, scenario.points, player is None, text, trace=trace)
     return (evolve(check, feedback=summary, hidden=True, detail=text) if scenario.hidden else check), player
 
 
-def _list_stages(scenario: Scenario, system: System, students: int) -> Iterator[Stage]:
-    """Yield the searches of a check. The lab's bounds cap those of the exhaustive ones, and replace the others'."""
-    rows = scenario.steps // STEPS_PER_ROW
+def _plan_simulation(scenario: Scenario, system: System) -> Stage:
+    """Return the simulation on the real nodes, at the size that it needs if it is the only one."""
     is_raft = system.manifest.family is Family.RAFT  # its views show a lost entry without an ending
-    yield Stage("breadth first", Bounds(1), states=10_000, real_steps=rows // 20, endings=1, is_wide=True)
-    yield evolve(
+    return evolve(
         SIMULATION,
         states=scenario.steps + MIN_SIMULATED,
-        real_steps=rows * 2 // 3,
+        real_steps=scenario.steps // STEPS_PER_ROW * 2 // 3,
         endings=0.15 if is_raft else 0.4,
     )
+
+
+def _list_stages(scenario: Scenario, system: System, program: Program) -> Iterator[Stage]:
+    """Yield the searches of a check. The lab's bounds cap those of the exhaustive ones, and replace the others'."""
+    rows, is_raft = scenario.steps // STEPS_PER_ROW, system.manifest.family is Family.RAFT
+    simulation = _plan_simulation(scenario, system)
+    if is_raft and program.is_python:
+        # With logs, nearly every step is a new real one. The fast runs check safety, so these only have to check progress.
+        rows = min(rows, RAFT_ROWS)
+        simulation = evolve(simulation, real_steps=rows // 2, endings=1)
+    yield Stage("breadth first", Bounds(1), states=10_000, real_steps=rows // 20, endings=1, is_wide=True)
+    yield simulation
     # Nodes have far fewer states if one client repeats one operation, and most bugs need no more.
     offers = (offer for local in system.table.booted for offer in system.list_offers(local))
     only = next((offer.name for offer in offers if offer.stimulus is Stimulus.WRITE), None)
-    if students <= 3:
+    if program.nodes <= 3:
         small = Bounds(1, timeouts=2, requests=3, restarts=1, changes=2, only=only)
         yield Stage("unbounded network", evolve(small, requests=0), real_steps=rows // 8, is_unbounded=True)
         if scenario.states or not is_raft:  # logs have too many states
@@ -178,6 +208,8 @@ def _list_stages(scenario: Scenario, system: System, students: int) -> Iterator[
 def _describe_students_fault(error: CallError) -> str:
     """Return what a solution has done to cause an error. Raises CallError if the fault is not the solution's."""
     problem = error.problem
+    if problem.code == "adapter/hangs":
+        raise timeout_error("the time for one step") from error
     if problem.code in _UNPREDICTABLE:
         instead = problem.instead
         if problem.code == "test/nondeterministic":

@@ -159,6 +159,14 @@ def create_nodes(lab: Lab) -> list[LabNode]:
     return nodes
 
 
+def read_manifest(lab: Lab) -> Manifest:
+    """Return what a lab declares, as an adapter would."""
+    declared = {name: getattr(lab, name) for name in ("family", "object", "progress_with", "must_answer")}
+    names = tuple(lab.cluster())
+    fixed = {"name": type(lab).__name__, "network": "unordered", "duplicating": True, "nodes": len(names)}
+    return evolve(parse_manifest(declared | fixed), names=names, rules=tuple(lab.rules.items()))
+
+
 class LabNodes(InProcess):
     """The `Implementation` of one check. `table` memoises the solution's steps, whatever the grader remembers."""
 
@@ -167,11 +175,7 @@ class LabNodes(InProcess):
         super().__init__(LabNode, None, {})
 
     def _read_manifest(self, cls: type[Adapter]) -> Manifest:
-        lab = self._lab
-        declared = {name: getattr(lab, name) for name in ("family", "object", "progress_with", "must_answer")}
-        names = tuple(lab.cluster())
-        fixed = {"name": type(lab).__name__, "network": "unordered", "duplicating": True, "nodes": len(names)}
-        return evolve(parse_manifest(declared | fixed), names=names, rules=tuple(lab.rules.items()))
+        return read_manifest(self._lab)
 
     def _create(self, me: int) -> Adapter:
         node = create_nodes(self._lab)[me]

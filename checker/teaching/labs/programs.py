@@ -14,9 +14,10 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.engine.tables.system import MAX_BOUNDED_NODES
 from checker.installation.processes import module_command
 from checker.lang.errors import CallError
-from checker.teaching.environment import environment_error, explain_environment_failure
+from checker.teaching.environment import environment_error, explain_environment_failure, timeout_error
 from checker.teaching.interpreters import JAVASCRIPT, require_interpreters
 from checker.teaching.labs.lab import Lab
 from checker.teaching.limits import Limits, limit_command
@@ -24,7 +25,7 @@ from checker.teaching.programs import read_program
 from checker.teaching.roster import list_children
 from checker.tools.test.adapter_values import Malformed
 from checker.tools.test.child import Child
-from checker.tools.test.child_process import ChildFailure, ChildProcess
+from checker.tools.test.child_process import ChildFailure, ChildProcess, Silent
 from checker.tools.test.interface import NO_FINGERPRINT, Event, Manifest, Network, Transition
 
 MAX_PROGRAM_BYTES = 64 << 20
@@ -43,12 +44,21 @@ class _Processes(Child):
 
     def __init__(self, file: Path, build_command: Callable[[], str]) -> None:
         self._file, self._builder = file, build_command
+        self._names: Sequence[str] = ()
         self._node_options: Sequence[Mapping[str, Any]] = ()
         super().__init__(file.name, None, {})
 
-    def configure(self, nodes: int, options: Sequence[Mapping[str, Any]]) -> None:
-        self.nodes, self._node_options = nodes, options
+    def configure(self, names: Sequence[str], options: Sequence[Mapping[str, Any]]) -> None:
+        self.nodes, self._names, self._node_options = len(names), names, options
         self._held.clear()
+
+    def read_fields(self, me: int, snapshot: Any) -> Any:
+        self._held.pop(me, None)
+        lines = {"type": "load", "me": me, "snapshot": snapshot}, {"type": "fields"}
+        return self._step(me, [*map(json.dumps, lines)]).view
+
+    def _encode_boot(self, me: int) -> str:
+        return json.dumps({**json.loads(super()._encode_boot(me)), "names": self._names})
 
     def close(self) -> None:
         for process in self._processes.values():
@@ -68,6 +78,8 @@ class _Processes(Child):
     ) -> CallError:
         if cause := explain_environment_failure(process.exit_code, process.stderr_tail):
             return environment_error(cause)
+        if isinstance(failure, Silent):
+            return timeout_error("the time for one step")
         problem = super()._explain(process, failure, requests, output).problem
         if self._file.suffix.lower() != ".py":
             return CallError(
@@ -75,7 +87,7 @@ class _Processes(Child):
             )
         reason = process.stderr_tail.rpartition("\n")[2]  # the last line explains the exit
         return CallError(
-            "exercise/broken-program", f"`{self._file.name}` {failure}" + f": {reason}" * bool(reason)
+            "exercise/broken-program", f"`{self._file.name}` {failure}" + (f": {reason}" if reason else "")
         )
 
 
@@ -99,16 +111,17 @@ class Program:
         else:
             require_interpreters(self._file, limits)
         self._processes: _Processes | None = None
+        self._simulator: ChildProcess | None = None
         self._views: dict[tuple[int, Any], Any] = {}
         self._cleanup = ExitStack()
         self.deadline = time.monotonic() + REPLIES_PER_SOLUTION * limits.reply_s
 
-    def configure(self, nodes: int, options: Sequence[Mapping[str, Any]]) -> None:
-        """Prepare a cluster of `nodes`. The solution runs the first ones: one for each item of `options`."""
+    def configure(self, names: Sequence[str], options: Sequence[Mapping[str, Any]]) -> None:
+        """Prepare a cluster of named nodes. The solution runs the first ones: one for each item of `options`."""
         if self._processes is None:
             self._processes = _Processes(self._file, self._prepare_folder)
         self.nodes, self._views = len(options), {}
-        self._processes.configure(nodes, options)
+        self._processes.configure(names, options)
         for me in range(self.nodes):  # a runtime may take longer to start than a handler is allowed to
             self.run(me, [])
 
@@ -120,6 +133,29 @@ class Program:
         """Give one event to a node that is restored from a snapshot."""
         return self._normalise(me, self._get_processes().resume(me, snapshot, event))
 
+    def read_fields(self, me: int, snapshot: Any) -> Any:
+        """Return the fields of a Python solution's node in a snapshot, as texts."""
+        return self._get_processes().read_fields(me, snapshot)
+
+    @property
+    def is_python(self) -> bool:
+        """True for a solution in Python."""
+        return self._python is not None
+
+    def start_simulator(self, lab_file: Path | None) -> ChildProcess:
+        """Return the process that simulates a Python solution in place. It gets a copy of a lecturer's lab."""
+        if self._simulator is None:
+            cls = type(self._lab)
+            modules = {} if lab_file is None else read_program(lab_file).sources
+            place = cls.__module__ if lab_file is None else f"lab/{lab_file.name}"
+            files = {f"lab/{name}.py": text for name, text in modules.items()}
+            # It does the work of a whole cluster.
+            limits = evolve(self._limits, cpu_s=MAX_BOUNDED_NODES * self._limits.cpu_s)
+            command = self._prepare_python(limits, files, lab=f"{place}:{cls.__name__}")
+            self._simulator = ChildProcess(command)
+            self._cleanup.callback(self._simulator.kill)
+        return self._simulator
+
     def close(self) -> None:
         """Kill the processes, and remove their folders."""
         if self._processes is not None:
@@ -129,11 +165,7 @@ class Program:
     def _get_processes(self) -> _Processes:
         assert self._processes is not None
         if time.monotonic() > self.deadline:
-            raise CallError(
-                "exercise/broken-program",
-                f"`{self._file.name}` is too slow",
-                instead="No handler may sleep or wait.",
-            )
+            raise timeout_error(f"its {REPLIES_PER_SOLUTION * self._limits.reply_s:g} s for all checks")
         return self._processes
 
     def _normalise(self, me: int, transition: Transition) -> Transition:
@@ -150,24 +182,33 @@ class Program:
 
     def _prepare_folder(self) -> str:
         """Fill a new folder for one process, and return its command."""
-        scratch = TemporaryDirectory(prefix="quorate-submission-", ignore_cleanup_errors=True)
-        folder = Path(self._cleanup.enter_context(scratch))
-        if self._python is None:
-            if self._submission.is_dir():
-                shutil.copytree(self._submission, folder, symlinks=True, dirs_exist_ok=True)
-            else:
-                shutil.copy(self._file, folder)
-            command = ["node"] * (self._file.suffix.lower() in JAVASCRIPT) + [f"./{self._file.name}"]
+        if self._python is not None:
+            return self._prepare_python(self._limits, {})
+        folder = self._create_folder()
+        if self._submission.is_dir():
+            shutil.copytree(self._submission, folder, symlinks=True, dirs_exist_ok=True)
         else:
-            setup = {
-                "sources": self._python.sources,
-                "main": self._python.main,
-                "call_cpu_s": self._limits.call_cpu_s,
-                "names": [self._lab.fired_timers, self._lab.grader_messages],
-            }
-            (folder / "solution.json").write_text(json.dumps(setup), encoding="utf-8")
-            command = module_command("checker.teaching.host", "solution.json")
-        return limit_command(command, folder, self._limits)
+            shutil.copy(self._file, folder)
+        interpreter = ["node"] if self._file.suffix.lower() in JAVASCRIPT else []
+        return limit_command([*interpreter, f"./{self._file.name}"], folder, self._limits)
+
+    def _prepare_python(self, limits: Limits, files: Mapping[str, str], **settings: str) -> str:
+        assert self._python is not None
+        setup = {
+            "sources": self._python.sources,
+            "main": self._python.main,
+            "call_cpu_s": limits.call_cpu_s,
+            "names": [self._lab.fired_timers, self._lab.grader_messages],
+        }
+        folder = self._create_folder()
+        for name, text in {**files, "solution.json": json.dumps(setup | settings)}.items():
+            (folder / name).parent.mkdir(exist_ok=True)
+            (folder / name).write_text(text, encoding="utf-8")
+        return limit_command(module_command("checker.teaching.host", "solution.json"), folder, limits)
+
+    def _create_folder(self) -> Path:
+        scratch = TemporaryDirectory(prefix="quorate-submission-", ignore_cleanup_errors=True)
+        return Path(self._cleanup.enter_context(scratch))
 
 
 def _find_main_file(submission: Path) -> Path:

@@ -22,6 +22,7 @@ from checker.lang.errors import CallError, suggestion
 from checker.lang.introspection import signature
 from checker.lang.temporal import Eventually, Formula, Now
 from checker.tools.test import clients
+from checker.tools.test.bounds import READ
 from checker.tools.test.families import CommitViews, CrdtViews, Vacuity, Views
 from checker.tools.test.interface import (
     Applied,
@@ -141,6 +142,7 @@ class Monitor:
         self.checks_exceptions = NO_EXCEPTION in self._selected
         self._object = self.checker if LINEARIZABLE in self._selected else None
         self._keeps_views = bool(self.may_fire) or any(prop.source is Source.USER for prop in self.safety)
+        self.reads_views = self._keeps_views or manifest.family is not None
         self._invariants = [prop for prop in self.safety if prop.method and not prop.is_step]
         self._step_properties = [prop for prop in self.safety if prop.is_step]
         # Each is parsed, and also whole if the user's code reads it.
@@ -163,6 +165,14 @@ class Monitor:
     def activity(self) -> Activity:
         """All that has happened so far."""
         return Activity({*range(len(self.observations.values))}, {*range(len(self.histories.values))})
+
+    def is_change(self, operation: str, offered: Collection[str]) -> bool:
+        """True for an operation that the adapter's object lacks, or that a Raft server offers beside "write"."""
+        if operation in (READ, "write"):
+            return False
+        if self.checker is not None:
+            return not self.checker.has_operation(operation)
+        return "write" in offered and isinstance(self.family, RaftViews)
 
     def number_view(self, view: Any) -> int:
         """Return a number that is equal for views that no property can tell apart."""

@@ -288,7 +288,7 @@ class Runner:
                     stage.run_length or stage.is_unbounded
                 )
                 is_shortest = is_breadth_first and len(violation.taken) < result.depth and not violation.stall
-                return self.confirm(violation if is_shortest else self._shorten(violation))
+                return self.confirm(violation if is_shortest else self.shorten(violation))
             self._audit(max(MIN_AUDIT_STEPS, result.real_steps // ROWS_PER_AUDIT_STEP))
         return None
 
@@ -351,7 +351,7 @@ class Runner:
         if self.stop is not None:
             raise _Stop
 
-    def _shorten(self, violation: Player) -> Player:
+    def shorten(self, violation: Player) -> Player:
         """Drop the needless steps of a trace. Unless it stalls, then search breadth first along its schedule."""
         system, name, stall = self.system, violation.violations[0], violation.stall
         end, prefixes = system.cost + self._shortening, list[Player]()

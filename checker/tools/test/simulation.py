@@ -8,7 +8,7 @@ from copy import copy
 from random import Random
 
 from checker.engine.simulation.calm import MIN_AGE, CalmRun, SplitRun
-from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, STORM, Message, Run, Style
+from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, STORM, Message, Nodes, Run, Style
 from checker.tools.test.bounds import Bounds, Offer, Stimulus, Usage
 from checker.tools.test.interface import Event, Network, Receive
 from checker.tools.test.labels import name_message, name_type
@@ -41,14 +41,13 @@ def simulate(
 ) -> Player:
     """Return a player after one run of at most about `length` steps. It ends early at a violation."""
     nodes = _Nodes(Player(system), bounds, length, random, activity, on_step)
-    style = random.choice(_list_styles(system))
-    turns = (60,) if style is RELAY else (25,) if style is DUEL else TURNS
-    # A run must be long enough to use its bounds.
-    scale = max(1, max(bounds.timeouts // 2, bounds.requests, bounds.changes, bounds.restarts) // 16)
+    booted = (system.table.states[local].transition for local in system.table.booted)
+    are_peers = len({(each.timers, each.operations) for each in booted}) == 1
+    style = choose_style(system.nodes, random, are_peers=are_peers)
+    size = max(bounds.timeouts // 2, bounds.requests, bounds.changes, bounds.restarts)
     with suppress(_End):
         nodes.boot()
-        run = CalmRun(nodes, random) if style is None else Run(nodes, random, [style])
-        run.play([count * scale for count in turns])
+        play_style(nodes, style, size, random)
     for fork, message in () if nodes.player.violations else nodes.misled.values():
         with suppress(_End):
             SplitRun(fork, random, message.to, message.sender).play()
@@ -57,15 +56,23 @@ def simulate(
     return nodes.player
 
 
-def _list_styles(system: System) -> Sequence[Style | None]:
+def choose_style(nodes: int, random: Random, *, are_peers: bool) -> Style | None:
     """Drivers can only alternate among peers. Duels need four or more: an isolated driver must keep a follower.
 
     None stands for a calm run.
     """
-    booted = (system.table.states[local].transition for local in system.table.booted)
-    if len({(each.timers, each.operations) for each in booted}) > 1:
-        return RATES, STORM, STORM
-    return None, RATES, RATES, STORM, DUEL, RELAY, *([DUEL] * 6 if system.nodes > 3 else [RELAY] * 3)
+    if not are_peers:
+        return random.choice((RATES, STORM, STORM))
+    return random.choice(
+        (None, RATES, RATES, STORM, DUEL, RELAY, *([DUEL] * 6 if nodes > 3 else [RELAY] * 3))
+    )
+
+
+def play_style(nodes: Nodes, style: Style | None, size: int, random: Random) -> None:
+    """Take one run that is long enough to use bounds of about `size` events."""
+    turns = (60,) if style is RELAY else (25,) if style is DUEL else TURNS
+    run = CalmRun(nodes, random) if style is None else Run(nodes, random, [style])
+    run.play([count * max(1, size // 16) for count in turns])
 
 
 class _Nodes:

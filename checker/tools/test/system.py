@@ -118,14 +118,10 @@ class System:
         return Stimulus.TIMEOUT if is_new else Stimulus.ROUTINE
 
     def classify_request(self, local: int, operation: str) -> Stimulus:
-        """Classify an operation. It is a change if the adapter's object lacks it, or a Raft server offers it beside "write"."""
+        """Classify an operation."""
         if operation in (READ, "write"):
             return Stimulus(operation)
-        if self.monitor.checker is not None:
-            is_change = not self.monitor.checker.has_operation(operation)
-        else:
-            has_write = "write" in self.table.states[local].transition.operations
-            is_change = has_write and self.manifest.family is Family.RAFT
+        is_change = self.monitor.is_change(operation, self.table.states[local].transition.operations)
         self.has_changes |= is_change
         return Stimulus.CHANGE if is_change else Stimulus.WRITE
 

@@ -282,6 +282,7 @@ MISTAKES = [
     *patches(
         "log_replication_pipeline.py",
         ("the term of the last entry decides a commit", 1, "committed", "self.position(agreed)[0]", "self.position(len(self.log))[0]"),
+        ("a reply of an earlier term counts", 3, "committed", 'if message["term"] == self.term:', 'if message["term"] == self.term or message["type"] == "have":'),
         ("a replaced entry is not saved", 2, WRONG, '        self.log = self.disk["log"] = log',
          '        if len(log) > len(self.log):\n            self.disk["log"] = log\n        self.log = log'),
     ),

@@ -63,7 +63,7 @@ class Server(Server):
 
     def start(self):
         assert (self.order, self.heard.keys(), self.peers) == ([], self.nodes, self.nodes - {self.me})
-        assert repr(self.me) == "n0"
+        assert repr(self.me) == "s0"
         self.other = self.order
 
     @on_message

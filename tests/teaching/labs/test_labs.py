@@ -1,5 +1,6 @@
 """Each lab accepts solutions of different designs, and rejects the usual mistakes with their reason."""
 
+import re
 import shlex
 import shutil
 
@@ -55,20 +56,10 @@ def grade_checks(source, folder, visible, hidden=()):
     ]
 
 
-def test_an_old_reply_fails_with_five_servers(tmp_path):
-    source = (SOLUTIONS / "log_replication_pipeline.py").read_text()
-    source = source.replace(
-        'if message["term"] == self.term:', 'if message["term"] == self.term or message["type"] == "have":'
-    )
-    assert grade_checks(source, tmp_path, find_exercise("log-replication").lab["hidden"]["checks"][-1:]) == [
-        False
-    ]
-
-
 @pytest.mark.parametrize("is_hidden", [False, True])
 def test_a_trace_fails_each_check_whose_bounds_allow_it(is_hidden, tmp_path):
     source = next(x for x in MISTAKES if x.name == "the term of the last entry decides a commit").source
-    one_leader, leaders_change, _ = find_exercise("log-replication").lab["checks"]
+    one_leader, leaders_change, *_ = find_exercise("log-replication").lab["checks"]
     one_leader, too_short = one_leader | {"steps": 1000}, leaders_change | {"steps": 1000}
     checks = [one_leader, too_short, leaders_change, too_short]
     passed = grade_checks(source, tmp_path, checks[: 2 if is_hidden else 4], checks[2:] * is_hidden)
@@ -84,7 +75,7 @@ def test_the_starter_runs_and_earns_nothing(lab, tmp_path):
 @pytest.mark.parametrize(
     ("line", "reason"),
     [
-        ("while True: pass", "does not return within 2 s"),
+        ("while True: pass", "seems to have an endless loop"),
         ("import os; print('PASS'); os._exit(0)", "exit"),
         ("bytearray(2 << 30)", "memory"),
         ("import os; value = os.urandom(8).hex()", "random numbers"),
@@ -97,6 +88,37 @@ def test_a_solution_that_breaks_the_rules_earns_nothing(line, reason, tmp_path):
     source = COUNTER.read_text().replace("operation, value):\n", f"operation, value):\n        {line}\n")
     result = grade("exactly-once", source, tmp_path, 0)
     assert (result.score, reason in result.feedback) == (0, True), result.feedback
+
+
+@pytest.mark.parametrize(
+    ("line", "limits"),
+    [("sum(range(10**12))", Limits(call_cpu_s=0.5)), ("pass", Limits(reply_s=0))],
+    ids=["one step", "all checks"],
+)
+def test_a_solution_that_runs_out_of_time_is_not_graded(line, limits, tmp_path):
+    source = COUNTER.read_text().replace("operation, value):\n", f"operation, value):\n        {line}\n")
+    (tmp_path / "mine.py").write_text(source)
+    with pytest.raises(CallError, match="has used up") as error:
+        grade_path(find_exercise("exactly-once"), tmp_path / "mine.py", limits)
+    assert error.value.problem.code == "exercise/environment"
+
+
+def test_a_trace_shows_the_changed_fields_with_the_names_of_its_lanes(tmp_path):
+    mistake = next(each for each in MISTAKES if each.name == "the table is not Durable")
+    trace = grade(mistake.lab, mistake.source, tmp_path, mistake.check).run
+    changes = [text for step in trace.steps[1:] for text in step.lanes[0]]
+    assert any(re.fullmatch(r"last\[c[12]\] = Reply\(.*\)", text) for text in changes), changes
+    restart = next(step for step in trace.steps[1:] if "restarts" in step.event.label)
+    assert restart.lanes[0] == ("last = {}",)
+
+
+def test_what_only_happens_in_the_fast_runs_is_not_held_against_a_solution(tmp_path):
+    """Their process is the only one that holds several nodes."""
+    lie = (
+        'import sys\nif "checker.teaching.labs.in_place" in sys.modules: Server.receive = lambda *_: 1 / 0\n'
+    )
+    result = grade("exactly-once", COUNTER.read_text() + lie, tmp_path, 0)
+    assert result.right, result.feedback
 
 
 def test_a_solution_may_use_the_standard_library(tmp_path):
@@ -227,6 +249,22 @@ def test_a_lecturer_adds_a_lab_and_hands_it_out(handler, outcome, tmp_path):
     ]
     run = quorate("grade", tmp_path / "out" / "echo.toml", tmp_path / "mine.py")
     assert outcome in run.stdout, run.output
+
+
+@pytest.mark.parametrize("has_goal", [True, False])
+def test_verify_warns_of_a_lab_that_an_idle_solution_passes(has_goal, tmp_path):
+    (tmp_path / "echo.py").write_text(OWN_LAB if has_goal else OWN_LAB.partition("    @eventually")[0])
+    (tmp_path / "greeting.py").write_text("WORD = 'hello'")
+    (tmp_path / "echo.toml").write_text(
+        'kind = "lab"\nlecture = "x"\ntitle = "x"\nquestion = "x"\nsolution = "mine.py"\n'
+        '[lab]\nprotocol = "echo.py"\nchecks = [{ name = "one", points = 1, steps = 1000 }]'
+    )
+    (tmp_path / "mine.py").write_text(
+        "from specs.labs.node import Node\nclass Server(Node):\n"
+        "    def receive(self, sender, message): self.send(sender, {'echo': message})"
+    )
+    run = quorate("exercise", tmp_path / "echo.toml", "--verify")
+    assert (run.exit_code, "does nothing passes “one”" in run.output) == (0, not has_goal), run.output
 
 
 @pytest.mark.external

@@ -1,0 +1,98 @@
+"""The grader's side of `in_place`: asks for runs, and replays each suspect on the solution's real nodes."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from attrs import define
+
+from checker.lang.errors import CallError
+from checker.teaching.environment import environment_error, explain_environment_failure, timeout_error
+from checker.teaching.labs.checks import Scenario
+from checker.teaching.labs.programs import Program
+from checker.tools.test.bounds import build_request
+from checker.tools.test.child_process import ChildFailure, ChildProcess, Silent
+from checker.tools.test.interface import Event, Receive, Restart, Timeout, freeze
+from checker.tools.test.player import Player
+from checker.tools.test.runner import Runner
+from checker.tools.test.table import Start
+
+BATCH_STEPS = 5000
+"""How many steps the grader asks for at a time."""
+
+REPLY_S = 120
+"""The wall-clock limit for one batch, which usually takes under a second."""
+
+MAX_FALSE_ALARMS = 3
+"""How many suspects may fail to violate anything before the runs count as useless."""
+
+
+@define
+class FastRuns:
+    """The fast simulation of one check. `runs` counts the finished runs."""
+
+    program: Program
+    scenario: Scenario
+    runs: int = 0
+    false_alarms: int = 0
+
+    @property
+    def is_useless(self) -> bool:
+        """True if the solution behaves differently there than on its own, for example because it draws random numbers."""
+        return self.false_alarms >= MAX_FALSE_ALARMS
+
+    def search(self, runner: Runner, bounds: Mapping[str, int]) -> Player | None:
+        """Return a confirmed violation within the bounds, if the runs lead to one."""
+        for events in self._list_suspects():
+            player = Player(runner.system)
+            for node in range(runner.system.nodes):
+                player.give(node, Start())
+            for node, *event in events:
+                if not player.violations:
+                    player.give(node, _decode_event(event))
+            if player.violations and (confirmed := runner.transfer(runner.shorten(player), bounds)):
+                return confirmed
+            self.false_alarms += 1
+        return None
+
+    def _list_suspects(self) -> Iterator[list[Any]]:
+        process, taken = self.program.start_simulator(self.scenario.source), 0
+        while taken < self.scenario.steps and not self.is_useless:
+            steps = min(BATCH_STEPS, self.scenario.steps - taken)
+            request = {
+                "keys": vars(self.scenario.lab),
+                "steps": steps,
+                "seed": f"{self.scenario.name} {taken}",
+            }
+            reply = _exchange(process, request)
+            taken, self.runs = taken + max(1, reply["steps"]), self.runs + reply["runs"]
+            if reply["events"] is not None:
+                yield reply["events"]
+
+
+def _exchange(process: ChildProcess, request: Mapping[str, Any]) -> Any:
+    try:
+        return json.loads(process.exchange(json.dumps(request, default=str).encode() + b"\n", REPLY_S))
+    except (ChildFailure, ValueError) as failure:
+        raise _explain(process, failure) from None
+
+
+def _explain(process: ChildProcess, failure: Exception) -> CallError:
+    """No failure of this process is a mistake that a trace shows, so none is held against the student."""
+    if isinstance(failure, Silent):
+        return timeout_error("the time for its simulation")
+    cause = explain_environment_failure(process.exit_code, process.stderr_tail)
+    return environment_error(cause or "the process that simulates the program has failed")
+
+
+def _decode_event(event: list[Any]) -> Event:
+    match event:
+        case ["receive", sender, message]:
+            return Receive(sender, freeze(message))
+        case ["timeout", timer]:
+            return Timeout(timer)
+        case ["request", id, operation]:
+            return build_request(id, operation)
+    return Restart()

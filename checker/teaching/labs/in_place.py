@@ -1,0 +1,289 @@
+"""Simulates a whole lab in one process of a Python solution, many times faster than the grader's own search.
+
+That search keeps each node in its own process, and can return to any state. Here a step runs one handler on a live node.
+This process runs the student's code, so nothing that it says is believed. It only suggests traces, which the grader
+replays on the real nodes.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from random import Random
+from types import ModuleType
+from typing import Any, NamedTuple
+
+from checker.engine.simulation.scheduler import Message
+from checker.lang.node_class import BaseNode
+from checker.teaching.lab_driver import Driver, InPlaceDriver, LabNames
+from checker.teaching.lab_node import LabNodeHost
+from checker.teaching.labs.lab import Lab, LabNode, SolutionNode, create_nodes, read_manifest
+from checker.teaching.loop_budget import EndlessLoop
+from checker.tools.test.bounds import Stimulus, build_request
+from checker.tools.test.interface import Event, Receive, Restart, Timeout, freeze, thaw
+from checker.tools.test.labels import name_message
+from checker.tools.test.properties import Monitor
+from checker.tools.test.simulation import choose_style, play_style
+from checker.tools.test.system import CONVENTIONAL_TIMERS
+from checker.tools.test.table import Row
+
+MAX_STEPS = 1500
+"""Maximum length of a run."""
+
+
+class _End(BaseException):
+    """The run has reached its length."""
+
+
+class _Suspected(Exception):
+    """The run seems to have violated a property."""
+
+
+class _LiveNode(SolutionNode):
+    """Replaces the table behind a `SolutionNode` by the solution's node itself."""
+
+    host: LabNodeHost
+    _view: Any = None
+    _is_stale = True
+
+    def boot(self) -> None:
+        options = json.loads(json.dumps(self.options()))
+        cluster = {"me": self.me, "nodes": self.nodes, "names": [*self.lab.cluster()]}
+        self._run({"type": "boot", **cluster, "options": options})
+
+    def restart(self) -> None:
+        self._run({"type": "restart"})
+
+    def receive(self, sender: int, message: Any) -> None:
+        self._run({"type": "receive", "sender": sender, "message": message})
+
+    def timeout(self, timer: str) -> None:
+        self._run({"type": "timeout", "timer": timer})
+
+    def request(self, id: int, operation: str, value: Any) -> None:
+        self._run({"type": "request", "id": id, "operation": operation, "value": value})
+
+    def view(self) -> Any:
+        if self._is_stale:
+            self._view, self._is_stale = self.host.read_view(self._view), False
+        return self._view
+
+    def _run(self, event: dict[str, Any]) -> None:
+        sends: list[Any] = []
+        outputs: list[Any] = []
+        self._is_stale = True
+        self.host.run(event, sends, outputs)
+        for send in sends:
+            if isinstance(send, tuple):  # the message is still the solution's own object
+                self._sends.append(send)
+            else:
+                self.send(send["to"], send["message"])
+        for output in outputs:
+            self.reply(output["id"], output["value"])
+
+
+class _Step(NamedTuple):
+    """An event at a node. A message may still be the solution's own object."""
+
+    node: int
+    event: Event
+
+
+class Simulator:
+    """The runs of one check. `load` runs the solution's modules afresh, and `on_step` renews the limit on time."""
+
+    def __init__(
+        self, lab: Lab, load: Callable[[], Sequence[ModuleType]], on_step: Callable[[], object]
+    ) -> None:
+        self.lab, self.on_step = lab, on_step
+        classes, modules = [*lab.cluster().values()], load()
+        roles = [node.options().get("role") for node in create_nodes(lab) if isinstance(node, SolutionNode)]
+        written = [vars(modules[0]).get(str(role).capitalize()) for role in roles]
+        # Node classes keep no state in their modules. If the lab reads no message either, none needs to become JSON.
+        is_direct = all(isinstance(cls, type) and issubclass(cls, BaseNode) for cls in written) and all(
+            (cls.send, cls.receive) == (SolutionNode.send, SolutionNode.receive) for cls in classes
+        )
+        names, driver = (
+            LabNames(lab.fired_timers, lab.grader_messages),
+            InPlaceDriver if is_direct else Driver,
+        )
+        self.hosts = [
+            LabNodeHost((), (lambda: modules) if is_direct else load, repr, names, driver) for _ in roles
+        ]
+        self.is_direct = is_direct
+        self.classes = [_bring_to_life(cls) for cls in classes]
+        self.monitor: Monitor | None = None
+
+    def search(self, steps: int, seed: str) -> dict[str, Any]:
+        """Take runs of about this many steps in all. Return their counts, and the first suspect's events or None."""
+        random, taken, runs = Random(seed), 0, 0
+        self.monitor = None  # its tables would grow without limit
+        while taken < steps:
+            cluster, runs = _Cluster(self, random), runs + 1
+            try:
+                with suppress(_End):
+                    cluster.play()
+                cluster.check()
+            except MemoryError:
+                raise
+            except (Exception, SystemExit, EndlessLoop):
+                return {"steps": taken + 1, "runs": runs, "events": [*map(self._encode, cluster.steps)]}
+            taken += max(len(cluster.steps), 10)
+        return {"steps": taken, "runs": runs, "events": None}
+
+    def _encode(self, step: _Step) -> list[Any]:
+        match step.event:
+            case Receive(sender, message):
+                data = self.hosts[sender].encode(message) if self.is_direct else thaw(message)
+                return [step.node, "receive", sender, data]
+            case Timeout(timer):
+                return [step.node, "timeout", timer]
+            case Restart():
+                return [step.node, "restart"]
+        return [step.node, "request", step.event.id, step.event.operation]
+
+
+def _bring_to_life(cls: type[LabNode]) -> type[LabNode]:
+    """Return a class in which the lab's calls of `super()` reach `_LiveNode`."""
+    if not issubclass(cls, SolutionNode):
+        return cls
+    return _LiveNode if cls is SolutionNode else type(cls.__name__, (cls, _LiveNode), {})
+
+
+class _Cluster:
+    """Implements the scheduler's `Nodes` for one run. The scheduler holds the messages, so losing one is no step."""
+
+    is_ordered, is_lossy, is_duplicating = False, True, True
+
+    def __init__(self, simulator: Simulator, random: Random) -> None:
+        self._simulator, self._random, self.size = simulator, random, len(simulator.classes)
+        self._nodes = [cls(me, self.size) for me, cls in enumerate(simulator.classes)]
+        self._left = {"timeouts": 0, "requests": 0, "changes": 0, "restarts": 0, **simulator.lab.bounds()}
+        self.steps: list[_Step] = []
+        self._sent: list[Message] = []
+        self._serial = self._requests = self._history = 0
+        self._is_checked = False
+
+    def play(self) -> None:
+        """Boot the nodes, and take a run."""
+        self._boot()
+        offers = {(tuple(self._timers[me]), tuple(node.operations())) for me, node in enumerate(self._nodes)}
+        style = choose_style(self.size, self._random, are_peers=len(offers) == 1)
+        left = self._left
+        size = max(left["timeouts"] // 2, left["requests"], left["changes"], left["restarts"])
+        play_style(self, style, size, self._random)
+
+    def check(self) -> None:
+        """Evaluate the invariants. Most deliveries skip that, since it costs more than a step."""
+        if not self._is_checked:
+            self._is_checked = True
+            if self._monitor.find_violations((*self._numbers, self._monitor.summarise(self._history))):
+                raise _Suspected
+
+    # -- the scheduler's interface --
+
+    def take_sent(self) -> Iterable[Message]:
+        sent, self._sent = self._sent, []
+        return sent
+
+    def is_up(self, node: int) -> bool:
+        return True
+
+    def list_timers(self, node: int) -> Sequence[str]:
+        return self._timers[node]
+
+    def fire(self, node: int, timer: str) -> None:
+        is_counted = CONVENTIONAL_TIMERS.get(timer) is not Stimulus.ROUTINE
+        if timer in self._timers[node] and (self._left["timeouts"] or not is_counted):
+            self.check()
+            self._left["timeouts"] -= is_counted
+            self._take(node, Timeout(timer))
+
+    def request(self, node: int, random: Random) -> bool:
+        if not (operations := sorted(self._nodes[node].operations())):
+            return False
+        operation = random.choice(operations)
+        budget = "changes" if self._monitor.is_change(operation, operations) else "requests"
+        if not self._left[budget]:
+            return False
+        self.check()
+        self._left[budget], self._requests = self._left[budget] - 1, self._requests + 1
+        self._take(node, build_request(self._requests, operation))
+        return True
+
+    def deliver(self, message: Message, *, keep: bool) -> None:
+        self._take(message.to, Receive(message.sender, message.content))
+
+    def lose(self, message: Message) -> None:
+        pass
+
+    def crash(self, node: int, random: Random) -> None:
+        if self._left["restarts"] and self._nodes[node].may_restart():
+            self.check()
+            self._left["restarts"] -= 1
+            self._take(node, Restart())
+
+    def restart(self, node: int) -> None:
+        pass
+
+    def take_other_step(self, random: Random) -> None:
+        any(self.request(node, random) for node in random.sample(range(self.size), self.size))
+
+    # -- steps --
+
+    def _boot(self) -> None:
+        simulator = self._simulator
+        for me, node in enumerate(self._nodes):
+            node.lab = simulator.lab
+            if isinstance(node, _LiveNode):
+                node.host = simulator.hosts[me]
+            simulator.on_step()
+            node.boot()
+            self._post(me)
+        self._timers = [sorted(node.timers()) for node in self._nodes]
+        self._views = [node.view() for node in self._nodes]
+        if simulator.monitor is None:
+            booted = [*map(freeze, self._views)]
+            simulator.monitor = Monitor(read_manifest(simulator.lab), booted, [simulator.lab])
+        self._monitor = simulator.monitor
+        self._numbers = [self._monitor.number_view(freeze(view)) for view in self._views]
+
+    def _take(self, me: int, event: Event) -> None:
+        if len(self.steps) >= MAX_STEPS:
+            raise _End
+        self._simulator.on_step()
+        self.steps.append(_Step(me, event))
+        node, monitor = self._nodes[me], self._monitor
+        number, node._outputs = self._numbers[me], []
+        match event:
+            case Receive(sender, message):
+                node.receive(sender, message if self._simulator.is_direct else thaw(message))
+            case Timeout(timer):
+                node.timeout(timer)
+            case Restart():
+                node.restart()
+            case _:
+                node.request(event.id, event.operation, event.value)
+        if monitor.reads_views and (view := node.view()) is not self._views[me] and view != self._views[me]:
+            self._views[me], self._numbers[me] = view, monitor.number_view(freeze(view))
+        row = Row(0, (), tuple(node._outputs))
+        if observation := monitor.observe(me, event, (number, self._numbers[me]), row):
+            if (history := monitor.record(self._history, observation)) is None:
+                self.steps.pop()  # `may_fire` rules the step out, but it cannot be undone
+                self._numbers[me] = number
+                raise _End
+            is_news = monitor.summarise(history) != monitor.summarise(self._history)
+            self._history, self._is_checked = history, False
+            if is_news:  # such as a commit, whose entry the next delivery may make safe
+                self.check()
+        self._post(me)
+        self._timers[me] = sorted(node.timers())
+
+    def _post(self, me: int) -> None:
+        node, is_direct = self._nodes[me], self._simulator.is_direct
+        for to, content in node._sends:
+            self._serial += 1
+            name: Any = type(content) if is_direct else name_message(content)
+            self._sent.append(Message(self._serial, me, to, name, content))
+        node._sends = []
