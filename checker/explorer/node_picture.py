@@ -2,7 +2,7 @@
 
 | type | is drawn as |
 |---|---|
-| the first `Literal` or Enum | the node's role |
+| one `Literal` or Enum | the node's role |
 | a list | a log, aligned with those of the other nodes |
 | the only integer that has the list's bound | a tick on as many entries |
 | a set of nodes | a tally |
@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from enum import EnumType
+from types import NoneType
 from typing import Annotated, Any, Literal, NamedTuple, get_args, get_origin
 
 from checker.lang.bounds import Between, MaxLen, NamesRequest
@@ -28,6 +29,9 @@ MAX_COLUMNS = 5
 
 MAX_TEXT, MAX_CHANGES = 24, 3
 """Maximum length of the text of one value, and number of the changes that a caption names."""
+
+
+_ROLE_NAMES = ("role", "state", "status")
 
 
 class _Layout(NamedTuple):
@@ -83,12 +87,13 @@ def _describe_change(name: str, old: Any, new: Any, layout: _Layout) -> str:
     if _is_empty(new):
         return f"clears {words}"
     if name in layout.logs and new[: len(old)] == old:
-        return f"appends to {words}"
-    if name in layout.tallies and len(added := new - old) == 1 and old <= new:
-        return f"adds {format_value(added)} to {words}"
+        added = _summarise(new[-1], next(iter(_get_arguments(layout.hints[name])), None))
+        return f"appends “{added}” to {words}" if len(new) == len(old) + 1 else f"appends to {words}"
+    if name in layout.tallies and len(new - old) == 1 and old <= new:
+        return f"adds {format_value(new - old)} to {words}"
     if isinstance(new, dict | Map):
         keys = [key for key in new if key not in old or old[key] != new[key]]
-        if len(keys) == 1 and len(old) <= len(new):
+        if len(keys) == 1 and all(key in new for key in old):
             return f"sets {words} of {format_value(keys[0])} to {_summarise(new[keys[0]], None)}"
     elif name not in layout.logs:
         return f"sets {words} to {_format_value(new, layout.hints[name])}"
@@ -102,7 +107,8 @@ def _describe_change(name: str, old: Any, new: Any, layout: _Layout) -> str:
 def _lay_out(cls: type[BaseNode]) -> _Layout:
     hidden = {ROLES, *cls.__quorate_countdowns__.values()}  # the stage shows the timers
     hints = {name: hint for name, hint in field_hints(cls).items() if name not in hidden}
-    role = next((name for name, hint in hints.items() if _list_choices(hint)), None)
+    roles = [name for name, hint in hints.items() if _list_choices(hint)]
+    role = next((name for name in (*_ROLE_NAMES, *roles) if name in roles), None)
     logs = {name: _find_cursor(hint, hints) for name, hint in hints.items() if _get_class(hint) is list}
     tallies = frozenset(
         name
@@ -129,13 +135,21 @@ def _get_marks(hint: Any) -> tuple[Any, ...]:
 
 
 def _list_choices(hint: Any) -> Sequence[Any]:
+    options = members(_strip(hint))
+    if len(options) == 2 and NoneType in options:
+        choices = _list_choices(options[options[0] is NoneType])
+        return choices and [None, *choices]
     cls = _get_class(hint)
     return [*cls] if isinstance(cls, EnumType) else _get_arguments(hint) if cls is Literal else ()
 
 
 def _find_cursor(log: Any, hints: Mapping[str, Any]) -> str | None:
-    """Return the field that counts entries of a log, if its bound shows that just one does."""
-    lengths = [Between(0, mark.limit) for mark in _get_marks(log) if isinstance(mark, MaxLen)]
+    """Return the field that counts entries of a log, if just one has the same named bound."""
+    lengths = [
+        Between(0, mark.limit)
+        for mark in _get_marks(log)
+        if isinstance(mark, MaxLen) and type(mark.limit) is str
+    ]
     cursors = [name for name, hint in hints.items() if any(each in _get_marks(hint) for each in lengths)]
     return cursors[0] if len(cursors) == 1 else None
 
@@ -154,7 +168,7 @@ def _draw_role(me: NodeId, node: BaseNode, *, is_mixed: bool) -> Role:
     distance = distances[choices.index(value)]
     tone: Tone = "plain" if not distance else "active" if distance == max(distances) else "warn"
     text = _summarise(value, layout.hints[layout.role])
-    text = text if layout.role in ("role", "state", "status") else f"{_format_name(layout.role)}: {text}"
+    text = text if layout.role in _ROLE_NAMES else f"{_format_name(layout.role)}: {text}"
     return Role(me, text, kind if is_mixed else "", tone)
 
 
@@ -171,7 +185,7 @@ def _draw_logs(nodes: Mapping[NodeId, BaseNode], headings: Mapping[NodeId, Cell]
             headings[me]: [_draw_entry(node, name, index) for index in indices] for me, node in owners.items()
         }
         cursor = None if position else _lay_out(type(next(iter(owners.values())))).logs[name]
-        first = f"{_format_name(name)} {indices[0] + 1}"
+        first = f"{_format_name(name)}: {indices[0] + 1}"
         title = f"✓ = within {_format_name(cursor)}" if cursor else ""
         yield Grid(rows, [first, *(index + 1 for index in indices[1:])], title)
 
@@ -221,7 +235,8 @@ def _format_field(value: Any, name: str, layout: _Layout, nodes: Sequence[NodeId
 
 def _format_value(value: Any, hint: Any) -> str:
     fields = _list_fields(value)
-    if sum(type(x) is int for _, x, _ in fields) > 1 and len(named := _name_fields(fields)) <= MAX_TEXT:
+    has_numbers = sum(type(x) is int for _, x, _ in fields) > 1 and not _has_rivals(hint)
+    if has_numbers and len(named := _name_fields(fields)) <= MAX_TEXT:
         return named  # numbers alone would be ambiguous
     return _summarise(value, hint)
 
@@ -251,14 +266,22 @@ def _summarise(value: Any, hint: Any) -> str:
         item = next(iter(_get_arguments(hint)[1:]), None)
         entries = sorted((x for x in value.items() if x[1] is not ABSENT), key=lambda x: order(x[0]))
         return _cut(
-            ", ".join(f"{format_value(key)}:{_summarise(x, item)}" for key, x in entries), 2 * MAX_TEXT
+            ", ".join(f"{format_value(key)}:{_summarise_item(x, item)}" for key, x in entries), 2 * MAX_TEXT
         )
     if not is_record_class(python_class(type(value))) or hasattr(value, "shown_as"):
         return _cut(format_value(value).replace("_", " ") if _list_choices(hint) else format_value(value))
     fields = _list_fields(value)
     words = [f"#{x}" if NamesRequest() in _get_marks(each) else _summarise(x, each) for _, x, each in fields]
-    has_rivals = hint is not None and sum(map(is_record_class, members(_strip(hint)))) > 1
-    return _cut(" ".join([type(value).__name__, *words] if has_rivals or not fields else words))
+    return _cut(" ".join([type(value).__name__, *words] if _has_rivals(hint) or not fields else words))
+
+
+def _has_rivals(hint: Any) -> bool:
+    return hint is not None and sum(map(is_record_class, members(_strip(hint)))) > 1
+
+
+def _summarise_item(value: Any, hint: Any) -> str:
+    text = _summarise(value, hint)
+    return f"[{text}]" if ":" in text or ", " in text else text
 
 
 def _cut(text: str, length: int = MAX_TEXT) -> str:

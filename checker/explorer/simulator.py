@@ -41,6 +41,9 @@ from checker.tools.replay.tabulated import align_step, needs_tables
 MAX_INITIAL_STATES = 60
 """Maximum number of initial states offered per initial-state function."""
 
+MAX_INITIAL_ARGUMENTS = 20_000
+"""Maximum number of arguments that are tried for those."""
+
 MAX_CACHED_STATES = 2 * MAX_STEPS
 """Maximum number of cached states, which make stepping back instant. A full cache is cleared."""
 
@@ -185,10 +188,11 @@ class Simulator:
         """Yield the initial states, at most `most` per initial-state function."""
         declaration = self.system.declaration
         for source in declaration.initial:
-            for arguments in islice(self._list_arguments(source, {}), most):
-                state = self.system.build_initial(source, arguments)
-                if state is not None:
-                    yield self._build_initial(source, arguments, state)
+            # Most arguments may give no state, as most sequences of nodes are no `Ordering`.
+            tried = islice(self._list_arguments(source, {}), most and MAX_INITIAL_ARGUMENTS)
+            built = ((arguments, self.system.build_initial(source, arguments)) for arguments in tried)
+            for arguments, state in islice((pair for pair in built if pair[1] is not None), most):
+                yield self._build_initial(source, arguments, state)
 
     def _list_arguments(self, source: Action, original: dict[str, Any]) -> Iterable[Arguments]:
         """List the arguments of an initial state. With lifted bounds, `every(...)` is one value, like the `original`."""

@@ -215,7 +215,7 @@ class LabNodeHost:
             x for f in functions for x in (f.__defaults__, f.__kwdefaults__, *(f.__closure__ or ())) if x
         ]
         generator = random.random.__self__  # type: ignore[attr-defined]
-        self._uses_random = any(
+        self.uses_random = any(
             value is random or getattr(value, "__self__", None) is generator for value in values
         )
         self._statics = {id(generator)}
@@ -241,7 +241,7 @@ class LabNodeHost:
         attributes.update(dict.fromkeys(unread))
         key = self._serialise([self.node, [*NODE_NAMES], *self._list_globals()])
         attributes.update(unread)
-        return (key, hash(random.getstate())) if self._uses_random else key
+        return (key, hash(random.getstate())) if self.uses_random else key
 
     def encode(self, message: Any) -> Any:
         """Return a message of a node class as JSON data."""

@@ -7,7 +7,7 @@ from functools import lru_cache
 from types import CodeType
 
 MAX_ITERATIONS = 2_000_000
-"""Maximum number of iterations in one call into a submission. They take well under its time limit."""
+"""Maximum number of iterations in one call into a submission. A loop with a slow body reaches the time limit first."""
 
 COUNTER = "__count_iteration__"
 """The built-in name under which the compiled code calls `count_iteration`."""

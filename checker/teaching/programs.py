@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -29,7 +30,7 @@ class Program:
     name: str = ""
 
 
-def read_program(file: Path, name: str = "", *, neighbours: bool = True) -> Program:
+def read_program(file: Path, name: str = "", *, neighbours: bool = True, is_answer: bool = True) -> Program:
     """Read a Python file and, with `neighbours`, the modules beside it that it imports. Raises CallError."""
     sources: dict[str, str] = {}
     pending = [file]
@@ -44,6 +45,16 @@ def read_program(file: Path, name: str = "", *, neighbours: bool = True) -> Prog
             )
         sources[path.stem] = text = _read_source(path)
         names = re.findall(r"\w{1,100}", " ".join(map(" ".join, _IMPORT.findall(text)))) if neighbours else []
+        for package in sorted({*names} - {*sys.stdlib_module_names, "quorate", "specs", "checker", "impl"}):
+            if (
+                is_answer
+                and not file.with_name(f"{package}.py").exists()
+                and any(file.with_name(package).glob("*.py"))
+            ):
+                problem = (
+                    f"the answer imports the package `{package}`, and the grader loads only single modules"
+                )
+                raise CallError("exercise/no-answer", problem, instead="Put all modules in one folder.")
         beside = (file.with_name(f"{module}.py") for module in sorted(set(names)))
         pending += (other for other in beside if other.is_file() and not other.is_symlink())
     return Program(sources, file.stem, name)

@@ -75,6 +75,38 @@ def test_a_search_and_a_variant_start_from_a_state_with_more_ids(paxos):
     explorer.end()
 
 
+CHAIN = """
+from typing import Annotated, Literal
+from quorate import BaseNode, Between, MaxLen, Ordering, System, frozen, on_timer
+
+class Link(BaseNode):
+    chain: Ordering
+    colour: Literal["red", "blue"] = "red"
+    role: Literal["head", "tail"] | None = None
+    log: Annotated[list[bool], MaxLen(2)] = []
+    retries: Annotated[int, Between(0, 2)] = 0
+
+    def start(self) -> None:
+        self.set_timer("wake")
+
+    @on_timer
+    def wake(self) -> None:
+        self.role, self.log, self.retries = "tail", [True], 1
+
+@frozen
+class Chain(System[Link]):
+    nodes: int = 5
+"""
+
+
+def test_five_ordered_nodes_open_and_no_field_is_mistaken_for_a_role_or_a_cursor(tmp_path):
+    (tmp_path / "chain.py").write_text(CHAIN)
+    view = play(explorer_of(str(tmp_path / "chain.py")), 1)[-1]
+    roles = [(each["role"], each["tone"]) for each in view["picture"] if each["view"] == "role"]
+    assert roles == [("tail", "active"), *[("none", "plain")] * 4]
+    assert [cell["text"] for cell in read_grid(view, 0)["n1"].values()] == ["yes"]
+
+
 def test_only_a_new_trace_gets_three_nodes(tmp_path):
     def count_nodes(explorer, link=""):
         return len(explorer.look({"run": link})["state"]["cards"])

@@ -40,6 +40,8 @@ class Scenario:
     hidden: bool
     states: int
     steps: int
+    keys: Mapping[str, Any]
+    """The attributes of the lab that the check's table sets."""
     source: Path | None
     """The file that defines the lab; None for one that Quorate has."""
 
@@ -117,8 +119,9 @@ def _read_scenario(exercise: Exercise, check: Any, cls: type[Lab], *, hidden: bo
     except Exception as error:
         reason = error.problem.what if isinstance(error, CallError) else str(error) or repr(error)
         raise malformed_error(exercise.file, f"in the check “{name}”, {reason}") from error
+    keys = {key: check[key] for key in hints if key in check}
     return Scenario(
-        lab, name, values["points"], hidden, values["states"], values["steps"], find_lab_file(exercise)
+        lab, name, values["points"], hidden, values["states"], values["steps"], keys, find_lab_file(exercise)
     )
 
 

@@ -8,7 +8,6 @@ from typing import Any
 
 from attrs import define
 
-from checker.lang.errors import CallError
 from checker.teaching.environment import environment_error, explain_environment_failure, timeout_error
 from checker.teaching.labs.checks import Scenario
 from checker.teaching.labs.programs import Program
@@ -25,6 +24,10 @@ BATCH_STEPS = 5000
 REPLY_S = 120
 """The wall-clock limit for one batch, which usually takes under a second."""
 
+WITHOUT_FAST_RUNS = (
+    "The fast runs do not work for this solution or lab, so the search was much shorter than usual."
+)
+
 MAX_FALSE_ALARMS = 3
 """How many suspects may fail to violate anything before the runs count as useless."""
 
@@ -40,7 +43,7 @@ class FastRuns:
 
     @property
     def is_useless(self) -> bool:
-        """True if the solution behaves differently there than on its own, for example because it draws random numbers."""
+        """True if the process cannot run the lab, or the solution behaves differently there than on its own."""
         return self.false_alarms >= MAX_FALSE_ALARMS
 
     def search(self, runner: Runner, bounds: Mapping[str, int]) -> Player | None:
@@ -62,29 +65,30 @@ class FastRuns:
         while taken < self.scenario.steps and not self.is_useless:
             steps = min(BATCH_STEPS, self.scenario.steps - taken)
             request = {
-                "keys": vars(self.scenario.lab),
+                "keys": self.scenario.keys,
                 "steps": steps,
                 "seed": f"{self.scenario.name} {taken}",
             }
-            reply = _exchange(process, request)
+            if (reply := _exchange(process, request)) is None:
+                self.false_alarms = MAX_FALSE_ALARMS
+                return
             taken, self.runs = taken + max(1, reply["steps"]), self.runs + reply["runs"]
             if reply["events"] is not None:
                 yield reply["events"]
 
 
 def _exchange(process: ChildProcess, request: Mapping[str, Any]) -> Any:
+    """Return the reply, or None if the process has failed. Raises CallError if another machine might do better."""
     try:
-        return json.loads(process.exchange(json.dumps(request, default=str).encode() + b"\n", REPLY_S))
-    except (ChildFailure, ValueError) as failure:
-        raise _explain(process, failure) from None
-
-
-def _explain(process: ChildProcess, failure: Exception) -> CallError:
-    """No failure of this process is a mistake that a trace shows, so none is held against the student."""
-    if isinstance(failure, Silent):
-        return timeout_error("the time for its simulation")
-    cause = explain_environment_failure(process.exit_code, process.stderr_tail)
-    return environment_error(cause or "the process that simulates the program has failed")
+        if process.running:
+            return json.loads(process.exchange(json.dumps(request, default=str).encode() + b"\n", REPLY_S))
+    except Silent:
+        raise timeout_error("the time for its simulation") from None
+    except (ChildFailure, ValueError):
+        if cause := explain_environment_failure(process.exit_code, process.stderr_tail):
+            raise environment_error(cause) from None
+        process.kill()
+    return None
 
 
 def _decode_event(event: list[Any]) -> Event:

@@ -19,7 +19,7 @@ from checker.teaching.exercise import Exercise
 from checker.teaching.grades import Check, Grade, combine_checks
 from checker.teaching.labs.changed_fields import build_lab_trace
 from checker.teaching.labs.checks import Scenario, read_scenarios
-from checker.teaching.labs.fast_runs import FastRuns
+from checker.teaching.labs.fast_runs import WITHOUT_FAST_RUNS, FastRuns
 from checker.teaching.labs.lab import LabNodes, SolutionNode, create_nodes, lab_error
 from checker.teaching.labs.programs import Program
 from checker.teaching.limits import Limits
@@ -42,7 +42,7 @@ STEPS_PER_ROW, SHORTENING_ROWS = 5, 8000
 MIN_SIMULATED = 20_000
 """How many steps a simulation may take beyond a check's `steps`. Those that need no real step are cheap."""
 
-RAFT_ROWS = 1000
+RAFT_ROWS = 700
 """The budget of real steps for a Raft that also gets fast runs."""
 
 _STUDENTS_FAULTS = (
@@ -89,6 +89,8 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
         success = "No check has found a violation of safety, or a failure to make progress. That is a sample, and no proof."
         if not any(scenario.hidden for scenario in scenarios):
             success += " Your lecturer may run more checks."
+        if any(WITHOUT_FAST_RUNS in check.feedback + check.detail for check in checks):
+            success += f" {WITHOUT_FAST_RUNS}"
         grade = combine_checks(checks, exercise.points, success)
         visible = [index for index in sorted(failures) if not scenarios[index].hidden]
         if not visible:
@@ -154,6 +156,8 @@ def _run_check(
             raise CallError("exercise/malformed", f"no node takes a step in the check “{scenario.name}”")
         summary = "Safe, and makes progress, in the sampled schedules."
         text = f"Safe in {counted(runs, 'simulated run')}, and makes progress in {counted(runner.progress.recoveries, 'fault-free ending')}."
+        if fast_runs.is_useless:
+            text += f" {WITHOUT_FAST_RUNS}"
         if any(result.stage.is_unbounded and not result.is_exhaustive for result in runner.results):
             text += " An exhaustive search has not finished, because the nodes have too many states."
     else:

@@ -10,10 +10,11 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from random import Random
+from random import Random, getstate, setstate
 from types import ModuleType
 from typing import Any, NamedTuple
 
+from checker.engine.simulation.calm import MIN_AGE
 from checker.engine.simulation.scheduler import Message
 from checker.lang.node_class import BaseNode
 from checker.teaching.lab_driver import Driver, InPlaceDriver, LabNames
@@ -31,6 +32,23 @@ from checker.tools.test.table import Row
 MAX_STEPS = 1500
 """Maximum length of a run."""
 
+MAX_TICKS = 10
+"""How often an election timer fires in a row until the node sends something. A solution may count ticks."""
+
+EAGER_RUNS = 0.7
+"""The share of the runs in which a heartbeat follows each step that changes a node but sends nothing.
+
+A solution that replicates only on its timer would otherwise use up a run's turns before anything happens.
+"""
+
+MAX_LATE = 6
+"""How many late messages arrive again after each request."""
+
+HEARTBEAT = "heartbeat"
+
+REPEATS = (0, 0, 0.3)
+"""In each run, a message arrives twice in a row with one of these probabilities."""
+
 
 class _End(BaseException):
     """The run has reached its length."""
@@ -45,6 +63,7 @@ class _LiveNode(SolutionNode):
 
     host: LabNodeHost
     _view: Any = None
+    _random_state: Any = None
     _is_stale = True
 
     def boot(self) -> None:
@@ -73,7 +92,11 @@ class _LiveNode(SolutionNode):
         sends: list[Any] = []
         outputs: list[Any] = []
         self._is_stale = True
+        if self.host.uses_random and self._random_state is not None:  # real nodes share no generator
+            setstate(self._random_state)
         self.host.run(event, sends, outputs)
+        if self.host.uses_random:
+            self._random_state = getstate()
         for send in sends:
             if isinstance(send, tuple):  # the message is still the solution's own object
                 self._sends.append(send)
@@ -101,7 +124,8 @@ class Simulator:
         roles = [node.options().get("role") for node in create_nodes(lab) if isinstance(node, SolutionNode)]
         written = [vars(modules[0]).get(str(role).capitalize()) for role in roles]
         # Node classes keep no state in their modules. If the lab reads no message either, none needs to become JSON.
-        is_direct = all(isinstance(cls, type) and issubclass(cls, BaseNode) for cls in written) and all(
+        is_typed = all(isinstance(cls, type) and issubclass(cls, BaseNode) for cls in written)
+        is_direct = is_typed and all(
             (cls.send, cls.receive) == (SolutionNode.send, SolutionNode.receive) for cls in classes
         )
         names, driver = (
@@ -109,7 +133,7 @@ class Simulator:
             InPlaceDriver if is_direct else Driver,
         )
         self.hosts = [
-            LabNodeHost((), (lambda: modules) if is_direct else load, repr, names, driver) for _ in roles
+            LabNodeHost((), (lambda: modules) if is_typed else load, repr, names, driver) for _ in roles
         ]
         self.is_direct = is_direct
         self.classes = [_bring_to_life(cls) for cls in classes]
@@ -124,11 +148,13 @@ class Simulator:
             try:
                 with suppress(_End):
                     cluster.play()
-                cluster.check()
             except MemoryError:
                 raise
             except (Exception, SystemExit, EndlessLoop):
-                return {"steps": taken + 1, "runs": runs, "events": [*map(self._encode, cluster.steps)]}
+                events: list[Any] = []
+                with suppress(TypeError):  # the real node has failed earlier, when it sent that message
+                    events.extend(map(self._encode, cluster.steps))
+                return {"steps": taken + 1, "runs": runs, "events": events}
             taken += max(len(cluster.steps), 10)
         return {"steps": taken, "runs": runs, "events": None}
 
@@ -163,7 +189,9 @@ class _Cluster:
         self.steps: list[_Step] = []
         self._sent: list[Message] = []
         self._serial = self._requests = self._history = 0
-        self._is_checked = False
+        self._is_eager, self._repeats = random.random() < EAGER_RUNS, random.choice(REPEATS)
+        self._epochs = [0] * self.size  # the serial number at which each node's timers last changed
+        self._late: list[list[Message]] = [[] for _ in self._nodes]  # what it has got since from before that
 
     def play(self) -> None:
         """Boot the nodes, and take a run."""
@@ -172,14 +200,7 @@ class _Cluster:
         style = choose_style(self.size, self._random, are_peers=len(offers) == 1)
         left = self._left
         size = max(left["timeouts"] // 2, left["requests"], left["changes"], left["restarts"])
-        play_style(self, style, size, self._random)
-
-    def check(self) -> None:
-        """Evaluate the invariants. Most deliveries skip that, since it costs more than a step."""
-        if not self._is_checked:
-            self._is_checked = True
-            if self._monitor.find_violations((*self._numbers, self._monitor.summarise(self._history))):
-                raise _Suspected
+        play_style(self, style, 2 * size, self._random)
 
     # -- the scheduler's interface --
 
@@ -194,11 +215,13 @@ class _Cluster:
         return self._timers[node]
 
     def fire(self, node: int, timer: str) -> None:
-        is_counted = CONVENTIONAL_TIMERS.get(timer) is not Stimulus.ROUTINE
+        stimulus = CONVENTIONAL_TIMERS.get(timer)
+        is_counted, serial = stimulus is not Stimulus.ROUTINE, self._serial
         if timer in self._timers[node] and (self._left["timeouts"] or not is_counted):
-            self.check()
             self._left["timeouts"] -= is_counted
-            self._take(node, Timeout(timer))
+            for _ in range(MAX_TICKS if stimulus is Stimulus.TIMEOUT else 1):
+                if serial == self._serial and timer in self._timers[node]:
+                    self._take(node, Timeout(timer))
 
     def request(self, node: int, random: Random) -> bool:
         if not (operations := sorted(self._nodes[node].operations())):
@@ -207,20 +230,23 @@ class _Cluster:
         budget = "changes" if self._monitor.is_change(operation, operations) else "requests"
         if not self._left[budget]:
             return False
-        self.check()
         self._left[budget], self._requests = self._left[budget] - 1, self._requests + 1
-        self._take(node, build_request(self._requests, operation))
+        self._prompt(node, build_request(self._requests, operation))
+        for message in self._late[node][-MAX_LATE:]:  # the request may have made one of them look current
+            self._take(node, Receive(message.sender, message.content))
         return True
 
     def deliver(self, message: Message, *, keep: bool) -> None:
-        self._take(message.to, Receive(message.sender, message.content))
+        if message.serial < self._epochs[message.to] - MIN_AGE:
+            self._late[message.to].append(message)
+        for _ in range(2 if self._repeats and self._random.random() < self._repeats else 1):
+            self._prompt(message.to, Receive(message.sender, message.content))
 
     def lose(self, message: Message) -> None:
         pass
 
     def crash(self, node: int, random: Random) -> None:
         if self._left["restarts"] and self._nodes[node].may_restart():
-            self.check()
             self._left["restarts"] -= 1
             self._take(node, Restart())
 
@@ -249,6 +275,15 @@ class _Cluster:
         self._monitor = simulator.monitor
         self._numbers = [self._monitor.number_view(freeze(view)) for view in self._views]
 
+    def _prompt(self, me: int, event: Event) -> None:
+        """Give an event to a node. In an eager run, a heartbeat then announces any change that it has kept quiet."""
+        node, serial = self._nodes[me], self._serial
+        before = _copy_fields(node) if self._is_eager and HEARTBEAT in self._timers[me] else None
+        self._take(me, event)
+        is_quiet = self._is_eager and serial == self._serial and HEARTBEAT in self._timers[me]
+        if is_quiet and before != _copy_fields(node):
+            self._take(me, Timeout(HEARTBEAT))
+
     def _take(self, me: int, event: Event) -> None:
         if len(self.steps) >= MAX_STEPS:
             raise _End
@@ -273,12 +308,15 @@ class _Cluster:
                 self.steps.pop()  # `may_fire` rules the step out, but it cannot be undone
                 self._numbers[me] = number
                 raise _End
-            is_news = monitor.summarise(history) != monitor.summarise(self._history)
-            self._history, self._is_checked = history, False
-            if is_news:  # such as a commit, whose entry the next delivery may make safe
-                self.check()
+            self._history = history
+            self._check()
         self._post(me)
-        self._timers[me] = sorted(node.timers())
+        if (timers := sorted(node.timers())) != self._timers[me]:
+            self._timers[me], self._epochs[me], self._late[me] = timers, self._serial, []
+
+    def _check(self) -> None:
+        if self._monitor.find_violations((*self._numbers, self._monitor.summarise(self._history))):
+            raise _Suspected
 
     def _post(self, me: int) -> None:
         node, is_direct = self._nodes[me], self._simulator.is_direct
@@ -287,3 +325,10 @@ class _Cluster:
             name: Any = type(content) if is_direct else name_message(content)
             self._sent.append(Message(self._serial, me, to, name, content))
         node._sends = []
+
+
+def _copy_fields(node: LabNode) -> Any:
+    """Return a shallow copy of a node's state. It misses deeper changes, which only makes a run less eager."""
+    if not isinstance(node, _LiveNode):
+        return [node.state]
+    return {name: x.copy() if type(x) in (list, dict, set) else x for name, x in vars(node.host.node).items()}

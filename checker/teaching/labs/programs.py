@@ -146,7 +146,7 @@ class Program:
         """Return the process that simulates a Python solution in place. It gets a copy of a lecturer's lab."""
         if self._simulator is None:
             cls = type(self._lab)
-            modules = {} if lab_file is None else read_program(lab_file).sources
+            modules = {} if lab_file is None else read_program(lab_file, is_answer=False).sources
             place = cls.__module__ if lab_file is None else f"lab/{lab_file.name}"
             files = {f"lab/{name}.py": text for name, text in modules.items()}
             # It does the work of a whole cluster.

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.engine.search.budget import Budget, Meter
+from checker.engine.search.budget import Meter
 from checker.lang.errors import CallError
 from checker.tools.history import Operation, Outcome
 from checker.tools.history.linearizability import find_linearization
@@ -89,6 +89,19 @@ class _OwnObject(SequentialObject):
         return operation.f, operation.value
 
 
+class _NoLimits(Meter):
+    """Histories are short here. A real meter would also read the machine's memory, which a lab's processes may not."""
+
+    def __init__(self) -> None:
+        pass
+
+    def tick(self) -> None:
+        pass
+
+    def check_limits(self) -> None:
+        pass
+
+
 class Checker:
     """Decides whether calls are linearizable. It ignores the operations that the object lacks, such as `remove 2`."""
 
@@ -103,7 +116,7 @@ class Checker:
                 instead="Give it `operations`, `initial`, and `apply(self, state, operation, value)`.",
             )
         self.name: str = object if isinstance(object, str) else cls.__name__
-        self._operations, self._object, self._meter = tuple(cls.operations), object, Meter(Budget())
+        self._operations, self._object, self._meter = tuple(cls.operations), object, _NoLimits()
         self._is_possible = lru_cache(maxsize=1 << 14)(self._search)
 
     def has_operation(self, operation: str) -> bool:

@@ -287,6 +287,12 @@ MISTAKES = [
          '        if len(log) > len(self.log):\n            self.disk["log"] = log\n        self.log = log'),
     ),
     *patches(
+        "log_replication_lazy.py",
+        ("a follower commits up to the end of its log", 1, WRONG, "min(m.leader_commit, index)", "min(m.leader_commit, len(self.log))"),
+        ("an old reply counts if the log is long enough", 3, "committed", 'if m.term == self.term and self.role == "leader":', 'if self.role == "leader" and m.match_index <= len(self.log):'),
+        ("a new leader keeps its match_index", 3, "committed", "self.votes, self.next_index, self.match_index = set(), {}, {}", "self.votes = set()", "{p: 0 for p in", "{p: self.match_index.get(p, 0) for p in"),
+    ),
+    *patches(
         "primary_backup_chain.py",
         ("a backup takes the state of the view before", 2, WRONG, 'version[0] == self.config["view"]', 'version[0] >= self.config["view"] - (self.config["backup"] == self.me)'),
     ),

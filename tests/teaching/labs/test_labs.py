@@ -10,9 +10,10 @@ from attrs import evolve
 from checker.lang.errors import CallError
 from checker.teaching.exercise import find_exercise
 from checker.teaching.grading import validate_exercise
+from checker.teaching.labs.fast_runs import WITHOUT_FAST_RUNS
 from checker.teaching.limits import Limits
 from checker.teaching.marking import grade_path
-from tests.teaching.labs.mistakes import MISTAKES, SOLUTIONS, name_lab
+from tests.teaching.labs.mistakes import MISTAKES, SOLUTIONS, Mistake, name_lab
 from tests.teaching.manual import quorate
 
 COUNTER = SOLUTIONS / "exactly_once_counter.py"
@@ -38,6 +39,7 @@ def test_a_correct_solution_earns_all_points(name, tmp_path):
     file = SOLUTION_FILES[name]
     result = grade(name_lab(file), file.read_text(), tmp_path)
     assert (result.right, result.score) == (True, 10), result.feedback
+    assert WITHOUT_FAST_RUNS not in result.feedback
 
 
 @pytest.mark.parametrize("mistake", MISTAKES, ids=lambda each: f"{each.lab}: {each.name}")
@@ -118,7 +120,33 @@ def test_what_only_happens_in_the_fast_runs_is_not_held_against_a_solution(tmp_p
         'import sys\nif "checker.teaching.labs.in_place" in sys.modules: Server.receive = lambda *_: 1 / 0\n'
     )
     result = grade("exactly-once", COUNTER.read_text() + lie, tmp_path, 0)
-    assert result.right, result.feedback
+    assert (result.right, WITHOUT_FAST_RUNS in result.feedback) == (True, True), result.feedback
+
+
+@pytest.mark.parametrize(
+    ("solution", "old", "new"),
+    [
+        ("exactly_once_typed.py", "from dataclasses", "from __future__ import annotations\nfrom dataclasses"),
+        (
+            "log_replication_lazy.py",
+            'if self.role != "leader":',
+            'if self.role != "leader" and random.random() < 0.7:',
+        ),
+    ],
+    ids=["postponed annotations", "random numbers"],
+)
+def test_fast_runs_work_for_a_solution_with(solution, old, new, tmp_path):
+    source = Mistake("", solution, 0, "", (old, new)).source + "\nimport random\n"
+    result = grade(name_lab(solution), source, tmp_path, 0)
+    assert (result.right, WITHOUT_FAST_RUNS in result.feedback) == (True, False), result.feedback
+
+
+def test_a_solution_in_a_package_is_not_graded(tmp_path):
+    (tmp_path / "ada" / "calls").mkdir(parents=True)
+    (tmp_path / "ada" / "calls" / "nodes.py").write_text(COUNTER.read_text())
+    (tmp_path / "ada" / "solution.py").write_text("from calls.nodes import *")
+    run = quorate("grade", "exactly-once", tmp_path)
+    assert (run.exit_code, "package `calls`" in " ".join(run.stdout.split())) == (3, True), run.output
 
 
 def test_a_solution_may_use_the_standard_library(tmp_path):
