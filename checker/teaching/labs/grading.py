@@ -42,8 +42,8 @@ STEPS_PER_ROW, SHORTENING_ROWS = 5, 8000
 MIN_SIMULATED = 20_000
 """How many steps a simulation may take beyond a check's `steps`. Those that need no real step are cheap."""
 
-RAFT_ROWS = 700
-"""The budget of real steps for a Raft that also gets fast runs."""
+RAFT_ROWS = 360
+"""The real steps of the simulation of a Raft that also gets fast runs. Its searches share ten times as many."""
 
 _STUDENTS_FAULTS = (
     "exercise/broken-program",
@@ -191,8 +191,8 @@ def _list_stages(scenario: Scenario, system: System, program: Program) -> Iterat
     simulation = _plan_simulation(scenario, system)
     if is_raft and program.is_python:
         # With logs, nearly every step is a new real one. The fast runs check safety, so these only have to check progress.
-        rows = min(rows, RAFT_ROWS)
-        simulation = evolve(simulation, real_steps=rows // 2, endings=1)
+        simulation = evolve(simulation, real_steps=min(simulation.real_steps, RAFT_ROWS), endings=1)
+        rows = min(rows, 10 * RAFT_ROWS)
     yield Stage("breadth first", Bounds(1), states=10_000, real_steps=rows // 20, endings=1, is_wide=True)
     yield simulation
     # Nodes have far fewer states if one client repeats one operation, and most bugs need no more.

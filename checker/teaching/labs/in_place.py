@@ -25,7 +25,7 @@ from checker.tools.test.bounds import Stimulus, build_request
 from checker.tools.test.interface import Event, Receive, Restart, Timeout, freeze, thaw
 from checker.tools.test.labels import name_message
 from checker.tools.test.properties import Monitor
-from checker.tools.test.simulation import choose_style, play_style
+from checker.tools.test.simulation import FRAGILITIES, choose_style, play_style
 from checker.tools.test.system import CONVENTIONAL_TIMERS
 from checker.tools.test.table import Row
 
@@ -190,6 +190,7 @@ class _Cluster:
         self._sent: list[Message] = []
         self._serial = self._requests = self._history = 0
         self._is_eager, self._repeats = random.random() < EAGER_RUNS, random.choice(REPEATS)
+        self._fragile, self._fragility = random.randrange(self.size), random.choice(FRAGILITIES)
         self._epochs = [0] * self.size  # the serial number at which each node's timers last changed
         self._late: list[list[Message]] = [[] for _ in self._nodes]  # what it has got since from before that
 
@@ -241,6 +242,8 @@ class _Cluster:
             self._late[message.to].append(message)
         for _ in range(2 if self._repeats and self._random.random() < self._repeats else 1):
             self._prompt(message.to, Receive(message.sender, message.content))
+        if message.to == self._fragile and self._random.random() < self._fragility:
+            self.crash(message.to, self._random)
 
     def lose(self, message: Message) -> None:
         pass

@@ -290,7 +290,7 @@ MISTAKES = [
         "log_replication_lazy.py",
         ("a follower commits up to the end of its log", 1, WRONG, "min(m.leader_commit, index)", "min(m.leader_commit, len(self.log))"),
         ("an old reply counts if the log is long enough", 3, "committed", 'if m.term == self.term and self.role == "leader":', 'if self.role == "leader" and m.match_index <= len(self.log):'),
-        ("a new leader keeps its match_index", 3, "committed", "self.votes, self.next_index, self.match_index = set(), {}, {}", "self.votes = set()", "{p: 0 for p in", "{p: self.match_index.get(p, 0) for p in"),
+        ("a new leader keeps its match_index", 3, "committed", "self.votes, self.next_index, self.match_index = set(), {}, {}", "self.votes = set()", "dict.fromkeys(self.peers, 0)", "dict.fromkeys(self.peers, 0) | self.match_index"),
     ),
     *patches(
         "primary_backup_chain.py",
