@@ -12,6 +12,7 @@ from checker.frontend.methods import find_method
 from checker.lang import frozen
 from checker.lang.errors import SpecError
 from checker.lang.node_handlers import is_generated_cluster, parts_of
+from checker.lang.source import is_generated
 from checker.library.discovery import find
 from impl.services.registry import SERVICES
 from specs.client import lease_lock, updates, vote
@@ -79,6 +80,8 @@ def test_auxiliary_subclass_overrides_no_rule(spec):
     # A history variable makes node classes generate their handlers again.
     assert [part.code for part in parts_of(subclass)] == [part.code for part in parts_of(base)]
     written = {name for name in overridden if not is_generated_cluster(find_method(subclass, name).owner)}
+    # So does a consistency model, for the methods that record and check the requests.
+    written = {name for name in written if not is_generated(getattr(subclass, name).__code__.co_filename)}
     assert written <= {"begin_history", "remember", "record"}
 
 

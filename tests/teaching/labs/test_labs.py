@@ -62,7 +62,7 @@ def grade_checks(source, folder, visible, hidden=()):
 def test_a_trace_fails_each_check_whose_bounds_allow_it(is_hidden, tmp_path):
     source = next(x for x in MISTAKES if x.name == "the term of the last entry decides a commit").source
     one_leader, leaders_change, *_ = find_exercise("log-replication").lab["checks"]
-    one_leader, too_short = one_leader | {"steps": 1000}, leaders_change | {"steps": 1000}
+    one_leader, too_short = one_leader | {"steps": 1000}, leaders_change | {"steps": 1000, "name": "short"}
     checks = [one_leader, too_short, leaders_change, too_short]
     passed = grade_checks(source, tmp_path, checks[: 2 if is_hidden else 4], checks[2:] * is_hidden)
     assert passed == [True, is_hidden, False, False]

@@ -1,0 +1,18 @@
+"""Subclasses of the reference Raft may extend its `picture`, which is the one that every node class gets."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from checker.lang.views import Picture
+
+
+def draw_raft(model: Any, w: Any) -> Picture:
+    """The servers' roles, logs and other fields."""
+    from checker.explorer.node_picture import draw_nodes  # a check needs no drawing code
+
+    return draw_nodes(w)
+
+
+HOOKS = {"ReferenceRaft": {"picture": draw_raft}}
+"""The methods that each spec of this family gets, by class name."""
