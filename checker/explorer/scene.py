@@ -20,6 +20,7 @@ from checker.explorer.scheduler import list_timers
 from checker.explorer.simulator import Arrow, Simulator, TraceState
 from checker.frontend.display.process_view import strip_locations
 from checker.frontend.display.show import show
+from checker.frontend.display.tasks import draw_lanes
 from checker.frontend.lowering.lowered import Outcome
 from checker.lang.cluster import Cluster
 from checker.lang.model import Model
@@ -27,7 +28,6 @@ from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import Reply, Send
 from checker.lang.values import Sort, order
 from checker.lang.world import Outgoing, Packet
-from checker.report.story import draw_lanes
 
 MAX_DOC_LENGTH = 160
 """Maximum length of a sentence from a docstring that a caption quotes."""

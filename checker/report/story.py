@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 from attrs import evolve
 
-from checker.frontend.display.tasks import TaskEvent, TaskStack
+from checker.frontend.display.tasks import TaskEvent, TaskStack, draw_lanes
 from checker.report.trace import Line, line, wrapped
 from checker.result.trace import Trace
 
@@ -92,32 +92,6 @@ def _merge(events: Sequence[tuple[int, TaskEvent]]) -> list[tuple[int, TaskEvent
             event = evolve(event, text=f"{last.text}; {event.text}", kind=kind)
         rows.append((number, event))
     return rows
-
-
-def draw_lanes(events: Sequence[TaskEvent]) -> list[str]:
-    """Draw a dot for the task that acts and a circle for the one it affects. A lane is reused after its task's end."""
-    last = {name: index for index, event in enumerate(events) for name in (event.task, event.other)}
-    ended = {event.task for event in events if event.kind == "end"}
-    columns, drawn = dict[str, int](), []
-    for index, event in enumerate(events):
-        names = [name for name in (event.other, event.task) if name not in ("", "…")]
-        for name in reversed(names):
-            columns.setdefault(name, min({*range(len(columns) + 1)} - {*columns.values()}))
-        cells = [
-            mark
-            for i in range(max(columns.values(), default=0) + 1)
-            for mark in ("│ " if i in columns.values() else "  ")
-        ]
-        ends = [2 * columns[name] for name in names]
-        for cell in range(min(ends, default=0), max(ends, default=0)):
-            cells[cell] = "┼" if cells[cell] == "│" else "─"
-        for cell, mark in zip(reversed(ends), "●○", strict=False):
-            cells[cell] = mark if cells[cell] != "●" else "●"
-        drawn.append("".join(cells))
-        columns = {
-            name: column for name, column in columns.items() if last[name] > index or name not in ended
-        }
-    return drawn
 
 
 def stack_lines(stacks: Sequence[TaskStack], width: int) -> list[Line]:

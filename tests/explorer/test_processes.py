@@ -49,6 +49,30 @@ def test_services_calls_and_lines_with_and_without_lowering(tmp_path, edits):
     assert (row["from"], row["at"]) == ("client1", "store")
 
 
+WITH_SERVICES = """
+from quorate import Model, Shared, process
+from quorate.services import KeyValueStore, Table
+
+class State(Shared):
+    table: Table = Table()
+    store: KeyValueStore = KeyValueStore()
+
+class Writer(Model[State]):
+    @process
+    async def writer(self, s: State) -> None:
+        await s.table.put("a", await s.store.get("a"))
+"""
+
+
+def test_the_card_of_a_service_leaves_out_its_internals(tmp_path):
+    (tmp_path / "writer.py").write_text(WITH_SERVICES)
+    cards = explorer_of(str(tmp_path / "writer.py")).look({})["state"]["cards"]
+    fields = {
+        card["name"]: [each["name"] for each in card["fields"]] for card in cards if card.get("service")
+    }
+    assert fields == {"table": ["rows", "false conflicts"], "store": ["data", "ttls"]}
+
+
 def test_a_caller_never_gets_a_lost_reply():
     views = record(ORDERS, "charged_once")["views"]
     assert list_calls(views[4])[1] == ("bank", "worker1", "returns `1`", "lost")

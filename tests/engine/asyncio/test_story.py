@@ -198,6 +198,9 @@ def test_the_explorer_shows_the_same_story(load):
     assert [each["text"] for each in scene["story"]] == [
         each.text for each in last.story if not each.is_detail
     ]
+    # Each task has its dot in a column of its own.
+    columns = {(each["task"], each["lanes"].index("●")) for each in scene["story"]}
+    assert len(columns) == len(dict(columns)) == len({column for _, column in columns})
     assert [each["task"] for each in scene["stacks"]] == ["app", "late"]
 
 
