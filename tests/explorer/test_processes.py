@@ -50,13 +50,13 @@ def test_services_calls_and_lines_with_and_without_lowering(tmp_path, edits):
 
 
 WITH_SERVICES = """
-from quorate import Model, Shared, process
-from quorate.services import KeyValueStore, Table
+from quorate import KeyValueStore, Model, Shared, Table, frozen, process
 
 class State(Shared):
     table: Table = Table()
     store: KeyValueStore = KeyValueStore()
 
+@frozen
 class Writer(Model[State]):
     @process
     async def writer(self, s: State) -> None:
