@@ -66,7 +66,7 @@ SOURCE_READERS = {
     "checker.proofs.clusters": "abstraction",
     "checker.proofs.first_order": "free_constants quorum_sizes shapes",
     "checker.proofs.lemmas": "await_names formatting",
-    "checker.teaching": "answers spec_files unread_attributes verification",
+    "checker.teaching": "answers loop_budget spec_files unread_attributes verification",
     "checker.tools.diff": "assertions conditions coverage discovery fairness fault_model footprint in_place "
     "old_properties raised_limits reached_code renames revision_inputs rewriting "
     "shared_patches step_code twin_classes upgrades",

@@ -11,7 +11,6 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.explorer.node_picture import describe_changes, format_record
 from checker.frontend.adapter import THAW_STEP
 from checker.frontend.display.drawing import find_label
 from checker.frontend.picture_hooks import picture_hooks
@@ -19,6 +18,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.model import Model
 from checker.lang.node_class import BaseNode
 from checker.lang.node_handlers import parts_of
+from checker.lang.node_picture import describe_changes, format_record
 from checker.lang.protocol import Send
 from checker.lang.system_cluster import list_environment_methods
 from checker.lang.values import order

@@ -16,7 +16,6 @@ from pathlib import Path
 from typing import Any, cast, get_args
 
 from checker.explorer.captions import build_step, find_hook, format_text
-from checker.explorer.node_picture import draw_nodes
 from checker.explorer.simulator import TraceState, fold
 from checker.frontend.adapter import THAW_STEP
 from checker.frontend.display.show import show
@@ -24,6 +23,7 @@ from checker.frontend.owners import is_quorate_module
 from checker.lang.introspection import is_named_tuple, signature
 from checker.lang.model import Model, constants_of
 from checker.lang.node_handlers import parts_of
+from checker.lang.node_picture import draw_nodes
 from checker.lang.values import Map, Sort, number_of
 from checker.lang.views import (
     Banner,

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from checker.lang.node_picture import draw_nodes
 from checker.lang.views import Picture
 
 
 def draw_raft(model: Any, w: Any) -> Picture:
     """The servers' roles, logs and other fields."""
-    from checker.explorer.node_picture import draw_nodes  # a check needs no drawing code
-
     return draw_nodes(w)
 
 
