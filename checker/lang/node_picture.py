@@ -14,10 +14,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from enum import EnumType
 from types import NoneType
-from typing import Annotated, Any, Literal, NamedTuple, get_args, get_origin
+from typing import Any, Literal, NamedTuple, get_args, get_origin
 
 from checker.lang.bounds import Between, MaxLen, NamesRequest
-from checker.lang.hints import field_hints, members, memoize
+from checker.lang.hints import field_hints, members, memoize, strip_annotated
 from checker.lang.introspection import is_record_class
 from checker.lang.node_class import ROLES, BaseNode, NodeId
 from checker.lang.plain import ABSENT, python_class
@@ -118,16 +118,12 @@ def _lay_out(cls: type[BaseNode]) -> _Layout:
     return _Layout(role, logs, tallies, tuple(name for name in hints if name not in (role, *logs)), hints)
 
 
-def _strip(hint: Any) -> Any:
-    return get_args(hint)[0] if get_origin(hint) is Annotated else hint
-
-
 def _get_class(hint: Any) -> Any:
-    return get_origin(_strip(hint)) or _strip(hint)
+    return get_origin(strip_annotated(hint)) or strip_annotated(hint)
 
 
 def _get_arguments(hint: Any) -> tuple[Any, ...]:
-    return get_args(_strip(hint))
+    return get_args(strip_annotated(hint))
 
 
 def _get_marks(hint: Any) -> tuple[Any, ...]:
@@ -135,7 +131,7 @@ def _get_marks(hint: Any) -> tuple[Any, ...]:
 
 
 def _list_choices(hint: Any) -> Sequence[Any]:
-    options = members(_strip(hint))
+    options = members(strip_annotated(hint))
     if len(options) == 2 and NoneType in options:
         choices = _list_choices(options[options[0] is NoneType])
         return choices and [None, *choices]
@@ -276,7 +272,7 @@ def _summarise(value: Any, hint: Any) -> str:
 
 
 def _has_rivals(hint: Any) -> bool:
-    return hint is not None and sum(map(is_record_class, members(_strip(hint)))) > 1
+    return hint is not None and sum(map(is_record_class, members(strip_annotated(hint)))) > 1
 
 
 def _summarise_item(value: Any, hint: Any) -> str:
