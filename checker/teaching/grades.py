@@ -25,6 +25,8 @@ class Check:
     hidden: bool = False
     detail: str = ""
     trace: Trace | None = None
+    is_shortened: bool = False
+    """True if a lab's check has passed without its fast runs, and so after a much shorter search."""
 
 
 @frozen

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from copy import copy
 from functools import partial
 from importlib import import_module
@@ -128,6 +129,14 @@ class Driver:
         if (cls := type(message)) not in self._sendable:
             raise TypeError(f"no node has an @on_message handler for {message!r:.60}")
         return {"type": self._sendable[cls], **encode(message, cls, cls.__name__)}
+
+    def format_message(self, data: Any) -> str | None:
+        """Return a message as the solution's own object prints, or None if it is of no class of the solution."""
+        for cls, name in self._sendable.items():
+            if isinstance(data, dict) and data.get("type") == name:
+                with suppress(Exception):  # delivering the message reports why it does not fit
+                    return repr(decode(data, cls, name))
+        return None
 
     def _dispatch(self, running: BaseNode, kind: EventKind, data: Any, *sender: NodeId) -> None:
         name = data.get("type") if isinstance(data, dict) else data

@@ -97,6 +97,8 @@ class LabNodeHost:
             return None
         if request["type"] == "fields":
             return {"snapshot": self._current, "view": self._read_fields()}
+        if request["type"] == "format":
+            return {"snapshot": self._current, "view": self._format_message(request["message"])}
         step = None if request["type"] == "boot" else self._current, json.dumps(request)
         known = self._steps.get(step)
         answer = known if is_quiet and known else self._take(*step, known)
@@ -246,6 +248,10 @@ class LabNodeHost:
     def encode(self, message: Any) -> Any:
         """Return a message of a node class as JSON data."""
         return next(iter(self._drivers.values())).encode(message)
+
+    def _format_message(self, data: Any) -> str | None:
+        refill()
+        return next((driver.format_message(data) for driver in self._drivers.values()), None)
 
     def _list_fields(self) -> dict[str, Any]:
         hidden = ("me", "nodes", "peers") if isinstance(self.node, BaseNode) else _RESERVED[:3]

@@ -27,11 +27,11 @@ def build_lab_trace(player: Player, read_fields: Callable[[LocalState], Any]) ->
         changes: tuple[str, ...] = ()
         if move.row.raised is None:
             before, after = map(read_fields, pair)
+            format_value: Callable[[Any], str] = _format_texts
             if after is None:
                 before, after = (each.transition.view for each in pair)
-                changes = tuple(_list_changes("", before, after, format_data))
-            else:
-                changes = tuple(_list_changes("", before, after, _format_texts))
+                format_value = format_data
+            changes = tuple(_list_changes("", before, after, format_value))
         steps.append(evolve(step, lanes=(changes,) * len(trace.lanes)))
     return evolve(trace, steps=tuple(steps))
 

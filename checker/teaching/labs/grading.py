@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
-from functools import partial
+from functools import cache, partial
 from math import inf
 from pathlib import Path
 from typing import Any
@@ -20,7 +20,7 @@ from checker.teaching.grades import Check, Grade, combine_checks
 from checker.teaching.labs.changed_fields import build_lab_trace
 from checker.teaching.labs.checks import Scenario, read_scenarios
 from checker.teaching.labs.fast_runs import WITHOUT_FAST_RUNS, FastRuns
-from checker.teaching.labs.lab import LabNodes, SolutionNode, create_nodes, lab_error
+from checker.teaching.labs.lab import Lab, LabNodes, SolutionNode, create_nodes, lab_error
 from checker.teaching.labs.programs import Program
 from checker.teaching.limits import Limits
 from checker.tools.test.audit import Auditor
@@ -89,7 +89,7 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
         success = "No check has found a violation of safety, or a failure to make progress. That is a sample, and no proof."
         if not any(scenario.hidden for scenario in scenarios):
             success += " Your lecturer may run more checks."
-        if any(WITHOUT_FAST_RUNS in check.feedback + check.detail for check in checks):
+        if any(check.is_shortened for check in checks):
             success += f" {WITHOUT_FAST_RUNS}"
         grade = combine_checks(checks, exercise.points, success)
         visible = [index for index in sorted(failures) if not scenarios[index].hidden]
@@ -123,6 +123,10 @@ def _read_fields(program: Program, solution: Table, state: LocalState) -> Any:
     return None
 
 
+def _format_message(program: Program, lab: Lab, message: Any) -> str:
+    return program.format_message(message) or lab.format_message(message)
+
+
 def _run_check(
     program: Program, scenario: Scenario, known: Sequence[Player], *, searches: bool
 ) -> tuple[Check, Player | None]:
@@ -131,6 +135,7 @@ def _run_check(
     solution = Table(program)
     with closing(LabNodes(scenario.lab, solution)) as nodes:
         system = build_system(Table(nodes), [scenario.lab])
+        system.format_message = cache(partial(_format_message, program, scenario.lab))
         runner = Runner(
             system, Meter(Budget()), shortening=SHORTENING_ROWS // (8 if scenario.hidden else 1), audits=False
         )
@@ -141,8 +146,7 @@ def _run_check(
         player = next(filter(None, (runner.transfer(each, bounds) for each in known)), None)
         fast_runs = FastRuns(program, scenario)
         if player is None and searches:
-            stages = [*_list_stages(scenario, system, program)]
-            player = runner.run(fit_stages(system, stages, 1, bounds))
+            player = runner.run(fit_stages(system, [*_list_stages(scenario, system, program)], 1, bounds))
             if player is None and program.is_python:
                 player = fast_runs.search(runner, bounds)
             if player is None and fast_runs.is_useless:
@@ -170,7 +174,10 @@ def _run_check(
         text = f"{summary}: {prop.doc + ' But ' if prop.is_goal else ''}{reason}."
         summary += "."
     trace = build_lab_trace(player, partial(_read_fields, program, solution)) if player else None
-    check = Check(scenario.name, scenario.points, player is None, text, trace=trace)
+    is_shortened = player is None and fast_runs.is_useless
+    check = Check(
+        scenario.name, scenario.points, player is None, text, trace=trace, is_shortened=is_shortened
+    )
     return (evolve(check, feedback=summary, hidden=True, detail=text) if scenario.hidden else check), player
 
 

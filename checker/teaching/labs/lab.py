@@ -24,6 +24,7 @@ from checker.tools.test.interface import (
     freeze,
     thaw,
 )
+from checker.tools.test.labels import format_fields
 from checker.tools.test.properties import NO_EXCEPTION
 from checker.tools.test.table import Table
 
@@ -53,6 +54,10 @@ class Lab:
     def bounds(self) -> Mapping[str, int]:
         """Return how many `timeouts`, `requests`, `changes` and `restarts` a trace may have; none by default."""
         return {}
+
+    def format_message(self, message: Any) -> str:
+        """Return the text of a message in a trace, unless the solution has a class for that message."""
+        return format_fields(message)
 
 
 class LabNode(Adapter):

@@ -33,6 +33,14 @@ class _Server(SolutionNode):
         )
 
 
+def _name_server(server: int | None) -> str:
+    return "none" if server is None else f"s{server}"
+
+
+def _name_servers(view: Mapping[str, Any]) -> dict[str, Any]:
+    return {**view, "primary": _name_server(view["primary"]), "backup": _name_server(view["backup"])}
+
+
 class _View(NamedTuple):
     view: int
     primary: int
@@ -64,7 +72,7 @@ class _ViewService(LabNode):
         if view >= self.lab.views:
             pairs = [(backup, None)] if view == self.lab.views > 1 else []
         return {
-            f"announce primary={new} backup={'none' if other is None else other}": _View(view + 1, new, other)
+            f"announce primary={_name_server(new)} backup={_name_server(other)}": _View(view + 1, new, other)
             for new, other in pairs
             if new is not None and new != other
         }
@@ -81,7 +89,7 @@ class _ViewService(LabNode):
             self.state = self.state._replace(ready=True)
 
     def view(self) -> Any:
-        return self.state._asdict()
+        return _name_servers(self.state._asdict())
 
 
 class _Client(LabNode):
@@ -138,7 +146,7 @@ class PrimaryBackup(Lab):
 
     def cluster(self) -> Mapping[str, type[LabNode]]:
         """Return the servers, the view service and the clients."""
-        servers = {f"s{node}": _Server for node in range(self.servers)}
+        servers = {_name_server(node): _Server for node in range(self.servers)}
         clients = {f"c{self.servers + 1 + index}": _Client for index in range(self.clients)}
         return {**servers, "views": _ViewService, **clients}
 
@@ -149,8 +157,16 @@ class PrimaryBackup(Lab):
     def progress_groups(self, views: list[Any]) -> list[set[int]]:
         """The servers outside the current view may have crashed."""
         current = views[self.servers]
-        needed = {current["primary"], current["backup"], *range(self.servers, len(views))} - {None}
-        return [needed, {*range(len(views))}]
+        members = current["primary"], current["backup"]
+        servers = {server for server in range(self.servers) if _name_server(server) in members}
+        return [{*servers, *range(self.servers, len(views))}, {*range(len(views))}]
+
+    def format_message(self, message: Any) -> str:
+        """Name the servers of a view as their lanes do."""
+        match message:
+            case {"type": "view", "primary": int(), "backup": int() | None}:
+                return format_fields(_name_servers(message))
+        return format_fields(message)
 
     @eventually
     def primary_is_ready(self, views: list[Any]) -> bool:

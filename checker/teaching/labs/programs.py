@@ -26,7 +26,7 @@ from checker.teaching.roster import list_children
 from checker.tools.test.adapter_values import Malformed
 from checker.tools.test.child import Child
 from checker.tools.test.child_process import ChildFailure, ChildProcess, Silent
-from checker.tools.test.interface import NO_FINGERPRINT, Event, Manifest, Network, Transition
+from checker.tools.test.interface import NO_FINGERPRINT, Event, Manifest, Network, Transition, thaw
 
 MAX_PROGRAM_BYTES = 64 << 20
 
@@ -56,6 +56,9 @@ class _Processes(Child):
         self._held.pop(me, None)
         lines = {"type": "load", "me": me, "snapshot": snapshot}, {"type": "fields"}
         return self._step(me, [*map(json.dumps, lines)]).view
+
+    def format_message(self, message: Any) -> Any:
+        return self._step(0, [json.dumps({"type": "format", "message": thaw(message)})]).view
 
     def _encode_boot(self, me: int) -> str:
         return json.dumps({**json.loads(super()._encode_boot(me)), "names": self._names})
@@ -136,6 +139,11 @@ class Program:
     def read_fields(self, me: int, snapshot: Any) -> Any:
         """Return the fields of a Python solution's node in a snapshot, as texts."""
         return self._get_processes().read_fields(me, snapshot)
+
+    def format_message(self, message: Any) -> str | None:
+        """Return a message as a solution with node classes prints it, and None for any other solution."""
+        text = self._get_processes().format_message(message) if self.is_python else None
+        return text if isinstance(text, str) and text.isprintable() else None
 
     @property
     def is_python(self) -> bool:

@@ -141,7 +141,7 @@ def explain(player: Player, prop: Property) -> list[str]:
         lines += raised.stack.splitlines()
     if not isinstance(last, Move):
         return [*lines, "already in the initial state"]
-    detail = "" if isinstance(last.event, Start) else f": {format_event(last.event)}"
+    detail = "" if isinstance(last.event, Start) else f": {format_event(last.event, system.format_message)}"
     return [*lines, abridged(f"true until step {len(player.taken)}, at {system.names[last.node]}{detail}")]
 
 

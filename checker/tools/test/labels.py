@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from checker.tools.test.interface import (
@@ -51,11 +51,11 @@ def format_fields(data: Any) -> str:
     return " ".join(head + fields)
 
 
-def format_event(event: Event) -> str:
+def format_event(event: Event, format_message: Callable[[Any], str] = format_fields) -> str:
     """Format an event, without the sender of a message."""
     match event:
         case Receive(_, message):
-            return format_fields(message) or "{}"
+            return format_message(message) or "{}"
         case Timeout(timer):
             return f"{timer} timeout"
         case Request(id, operation):

@@ -253,7 +253,11 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
             return _clip(format_fields(self.system.table.view(value.id)))
         if isinstance(value, Message | Trigger):
             event = self.system.events.values[value.id if isinstance(value, Message) else value.event]
-            return "proceeds" if isinstance(event, Start) else _clip(format_event(event))
+            return (
+                "proceeds"
+                if isinstance(event, Start)
+                else _clip(format_event(event, self.system.format_message))
+            )
         return None
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:

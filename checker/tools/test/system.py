@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
 from checker.engine.tables.system import Numbering
 from checker.lang.errors import CallError
 from checker.tools.test.bounds import READ, Bounds, Offer, Stimulus, Usage
 from checker.tools.test.interface import Event, Family, Network, Receive, Restart, Timeout
-from checker.tools.test.labels import format_node
+from checker.tools.test.labels import format_fields, format_node
 from checker.tools.test.properties import NO_VIEW, Monitor
 from checker.tools.test.table import Row, Start, Table
 
@@ -34,6 +34,7 @@ class System:
         self.table, self.monitor = table, monitor
         self.manifest, self.nodes = table.implementation.manifest, table.implementation.nodes
         self.names = monitor.family.names
+        self.format_message: Callable[[Any], str] = format_fields
         self.events: Numbering[Event | Start] = Numbering()
         self.usages = Numbering(Usage())
         self.steps: dict[tuple[int, int], Effect | None] = {}

@@ -114,6 +114,22 @@ def test_a_trace_shows_the_changed_fields_with_the_names_of_its_lanes(tmp_path):
     assert restart.lanes[0] == ("last = {}",)
 
 
+@pytest.mark.parametrize(
+    ("name", "view"),
+    [
+        ("the primary answers alone", "View(view=1, primary=s0, backup=s1)"),
+        ("the reply does not wait for the backup", "view view=1 primary=s0 backup=s1"),
+    ],
+    ids=["node classes", "dicts"],
+)
+def test_a_trace_names_the_nodes_in_a_message_as_it_names_their_lanes(name, view, tmp_path):
+    mistake = next(each for each in MISTAKES if each.name == name)
+    steps = grade(mistake.lab, mistake.source, tmp_path, mistake.check).run.steps[1:]
+    text = "\n".join(step.event.label for step in steps)
+    assert view in text
+    assert re.findall(r"(?:primary|backup|client)=\d", text) == []
+
+
 def test_what_only_happens_in_the_fast_runs_is_not_held_against_a_solution(tmp_path):
     """Their process is the only one that holds several nodes."""
     lie = (
