@@ -23,7 +23,7 @@ from checker.lang.protocol import Send
 from checker.lang.system_cluster import list_environment_methods
 from checker.lang.values import order
 from checker.lang.views import TraceStep, format_value
-from checker.lang.world import Asking, Copy, Firing, Packet, Starting, Unwritten
+from checker.lang.world import Asking, Copy, Firing, Packet, Starting, Unwritten, list_repeated_replies
 
 MAX_QUOTED = 30
 """Maximum length of a message that a caption repeats beside the changed fields. The stage shows it whole."""
@@ -152,7 +152,8 @@ def _describe_default(model: Model[Any], step: TraceStep) -> Iterator[str]:
     before, after = (world.nodes[step.node] for world in (step.before, step.after))
     if isinstance(before, BaseNode):
         yield describe_changes(before, after)
-        for reply in sorted(step.after.replies - step.before.replies, key=order)[:1]:
+        replies = sorted(step.after.replies - step.before.replies, key=order)
+        for reply in [*replies, *list_repeated_replies(step.before, step.after)][:1]:
             yield f"It replies “{_format_message(model, reply)}”."
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Generic, TypeVar
 from checker.lang.bounds import Between, Capacity, MaxLen
 from checker.lang.guesses import ALIASES, ITEM, VALUE
 from checker.lang.protocol import C, H, M, N, R, S, T, pad_type_arguments
-from checker.lang.values import Bag, Map
+from checker.lang.values import Bag, Map, order
 
 if TYPE_CHECKING:
     from attrs import frozen
@@ -190,3 +190,13 @@ class SystemWorld(World[N, S, M, T, R, H], Generic[N, S, M, T, R, H, Waited, Ope
 # A cluster has one type of message, although only one of `in_flight` and `links` ever holds any.
 ALIASES[Packet, "message"] = lambda guesses: guesses.at(World, "links").part(VALUE).part(ITEM)
 ALIASES[SystemWorld, "links"] = lambda guesses: guesses.at(World, "links")
+
+
+def list_repeated_replies(before: object, after: object) -> list[Any]:
+    """Return the replies of a step that equal an earlier reply to another operation, and so leave `replies` unchanged."""
+    if not (isinstance(before, SystemWorld) and isinstance(after, SystemWorld)):
+        return []
+    pairs = zip(before.operations, after.operations, strict=False)
+    return sorted(
+        (reply for old, new in pairs for reply in (new.replies - old.replies) & before.replies), key=order
+    )

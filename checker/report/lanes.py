@@ -21,7 +21,7 @@ from checker.frontend.display.changes import changes
 from checker.frontend.display.show import show
 from checker.lang.node_class import list_countdowns
 from checker.lang.system_cluster import TICK
-from checker.lang.world import World
+from checker.lang.world import World, list_repeated_replies
 from checker.report.lane_states import format_state, tabulate_states
 from checker.report.story import draw_stories
 from checker.report.trace import Line, format_action, format_changes, line, wrapped
@@ -144,6 +144,9 @@ def _describe(trace: Trace, number: int, *, verbose: bool) -> _Row:
     texts = dict(format_changes(changes(before.visible, step.visible, bookkeeping=False), full=verbose))
     places = {path: each.place for each in step.statements for path in each.paths}
     cells = [(texts[path].replace(own, ""), places.get(path, "")) for path in places | texts if path in texts]
+    cells += [
+        (f"replies {show(reply)} again", "") for reply in list_repeated_replies(before.state, step.state)
+    ]
     if (
         trace.shows_timers
         and getattr(step.visible, "__quorate_bookkeeping__", ()) == World.__quorate_bookkeeping__
