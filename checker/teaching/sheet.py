@@ -15,6 +15,7 @@ from checker.report.text import WIDTH, render_lines
 from checker.report.trace import Line, line, wrapped
 from checker.result.trace import Trace
 from checker.teaching.exercise import Exercise, Kind
+from checker.teaching.grades import Check
 from checker.teaching.grading import Grade
 from checker.teaching.traces import build_shown_trace
 
@@ -77,12 +78,17 @@ def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:
     if grade.run is not None:
         text += "\n" + format_trace(grade.run, width, colour)
     if len(grade.checks) > 1:
-        rows = [line(f"{'passed' if check.passed else 'failed'}  {check.name}") for check in grade.checks]
+        rows = [line(_format_check(check, grade)) for check in grade.checks]
         points = line(
             f"{round(grade.score, 2):g} of {round(sum(c.points for c in grade.checks), 2):g} points"
         )
         text += "\n" + render_lines([*rows, points], width=width, colour=colour)
     return text
+
+
+def _format_check(check: Check, grade: Grade) -> str:
+    row = f"{'passed' if check.passed else 'failed'}  {check.name}"
+    return f"{row} (the trace above)" if grade.run is not None and check.trace is grade.run else row
 
 
 def format_trace(trace: Trace, width: int = WIDTH, colour: bool = False) -> str:
