@@ -15,7 +15,7 @@ from types import ModuleType
 from typing import Any, NamedTuple
 
 from checker.engine.simulation.calm import MIN_AGE
-from checker.engine.simulation.scheduler import Message
+from checker.engine.simulation.scheduler import STORM, Message, Run
 from checker.lang.node_class import BaseNode
 from checker.teaching.lab_driver import Driver, InPlaceDriver, LabNames
 from checker.teaching.lab_node import LabNodeHost
@@ -48,6 +48,18 @@ HEARTBEAT = "heartbeat"
 
 REPEATS = (0, 0, 0.3)
 """In each run, a message arrives twice in a row with one of these probabilities."""
+
+PLANNED_RUNS = 0.8
+"""The share of a lab's runs that draw the order of their requests and configuration changes in advance.
+
+Otherwise the clients use up their requests early, and none is left to observe what a later change has lost.
+"""
+
+TURNS_PER_ITEM = 20
+"""How many turns such a run takes, for each item of its plan, before it gives up."""
+
+BACKLOG_CHANCE, MAX_BACKLOG = 0.8, 30
+"""How often a node that has just heard of a configuration change gets its earlier messages again, and how many."""
 
 
 class _End(BaseException):
@@ -190,6 +202,14 @@ class _Cluster:
         self._sent: list[Message] = []
         self._serial = self._requests = self._history = 0
         self._is_eager, self._repeats = random.random() < EAGER_RUNS, random.choice(REPEATS)
+        self._plan: list[str] = []  # the budgets of the next operations, last first
+        if self._left["changes"] and random.random() < PLANNED_RUNS:
+            self._plan = [budget for budget in ("requests", "changes") for _ in range(self._left[budget])]
+            random.shuffle(self._plan)
+        self._backlogs: list[list[Message]] = [[] for _ in self._nodes]  # including the lost messages
+        self._unaware: dict[
+            tuple[int, int], int
+        ] = {}  # by link: the serial number at the sender's last change
         self._fragile, self._fragility = random.randrange(self.size), random.choice(FRAGILITIES)
         self._epochs = [0] * self.size  # the serial number at which each node's timers last changed
         self._late: list[list[Message]] = [[] for _ in self._nodes]  # what it has got since from before that
@@ -201,6 +221,10 @@ class _Cluster:
         style = choose_style(self.size, self._random, are_peers=len(offers) == 1)
         left = self._left
         size = max(left["timeouts"] // 2, left["requests"], left["changes"], left["restarts"])
+        for _ in range(TURNS_PER_ITEM * len(self._plan)):
+            if self._plan:
+                self.take_other_step(self._random)
+                Run(self, self._random, [STORM]).play([1])
         play_style(self, style, 2 * size, self._random)
 
     # -- the scheduler's interface --
@@ -216,21 +240,27 @@ class _Cluster:
         return self._timers[node]
 
     def fire(self, node: int, timer: str) -> None:
-        stimulus = CONVENTIONAL_TIMERS.get(timer)
-        is_counted, serial = stimulus is not Stimulus.ROUTINE, self._serial
-        if timer in self._timers[node] and (self._left["timeouts"] or not is_counted):
-            self._left["timeouts"] -= is_counted
-            for _ in range(MAX_TICKS if stimulus is Stimulus.TIMEOUT else 1):
-                if serial == self._serial and timer in self._timers[node]:
-                    self._take(node, Timeout(timer))
+        stimulus, serial = CONVENTIONAL_TIMERS.get(timer), self._serial
+        if timer not in self._timers[node] or not (self._left["timeouts"] or stimulus is Stimulus.ROUTINE):
+            return
+        before = _copy_fields(self._nodes[node]) if stimulus is None else None
+        for _ in range(MAX_TICKS if stimulus is Stimulus.TIMEOUT else 1):
+            if serial == self._serial and timer in self._timers[node]:
+                self._take(node, Timeout(timer))
+        # As in `System.classify`, a timer that only sends again is free.
+        if stimulus is Stimulus.TIMEOUT or (stimulus is None and before != _copy_fields(self._nodes[node])):
+            self._left["timeouts"] -= 1
 
     def request(self, node: int, random: Random) -> bool:
         if not (operations := sorted(self._nodes[node].operations())):
             return False
         operation = random.choice(operations)
         budget = "changes" if self._monitor.is_change(operation, operations) else "requests"
-        if not self._left[budget]:
+        if not self._left[budget] or self._plan[-1:] not in ([], [budget]):
             return False
+        del self._plan[-1:]
+        if budget == "changes":
+            self._unaware = {(node, other): self._serial for other in range(self.size)}
         self._left[budget], self._requests = self._left[budget] - 1, self._requests + 1
         self._prompt(node, build_request(self._requests, operation))
         for message in self._late[node][-MAX_LATE:]:  # the request may have made one of them look current
@@ -242,6 +272,11 @@ class _Cluster:
             self._late[message.to].append(message)
         for _ in range(2 if self._repeats and self._random.random() < self._repeats else 1):
             self._prompt(message.to, Receive(message.sender, message.content))
+        if message.serial > self._unaware.get(message.link, message.serial):
+            del self._unaware[message.link]
+            if self._random.random() < BACKLOG_CHANCE:
+                for old in self._backlogs[message.to][-MAX_BACKLOG:]:
+                    self._take(old.to, Receive(old.sender, old.content))
         if message.to == self._fragile and self._random.random() < self._fragility:
             self.crash(message.to, self._random)
 
@@ -326,7 +361,9 @@ class _Cluster:
         for to, content in node._sends:
             self._serial += 1
             name: Any = type(content) if is_direct else name_message(content)
-            self._sent.append(Message(self._serial, me, to, name, content))
+            self._sent.append(message := Message(self._serial, me, to, name, content))
+            if self._left["changes"] and all(old.content != content for old in self._backlogs[to]):
+                self._backlogs[to].append(message)
         node._sends = []
 
 
