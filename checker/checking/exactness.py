@@ -257,4 +257,6 @@ def _find_sharing_steps(declaration: Declaration) -> list[Location | None]:
 def _count_objects(type_: FiniteType) -> Counter[type[Any]]:
     """Count the mutable objects of each class in a value of a type, with two items in every collection."""
     parts = [*direct_parts(type_)] * (2 if isinstance(type_, SeqType | MapType) else 1)
-    return sum(map(_count_objects, parts), Counter([getattr(type_, "cls", type(type_))] * is_mutable(type_)))
+    return sum(
+        map(_count_objects, parts), Counter([getattr(type_, "cls", type(type_))] if is_mutable(type_) else [])
+    )

@@ -192,7 +192,7 @@ def _check(
     guards = list_guards(declaration, chosen)
     if guards and _resumes_without_guards(options, chosen):
         guards, warnings = (), (*warnings, UNGUARDED)
-    names = [*[DEADLOCK] * chosen.deadlock, *(prop.name for prop in (*chosen.properties, *guards))]
+    names = [*([DEADLOCK] if chosen.deadlock else []), *(prop.name for prop in (*chosen.properties, *guards))]
     hangs = list_hidden_properties(declaration, names) if options.hangs else ()
     if hangs and options.is_large:
         reason = "That needs the state graph, which --compact, --disk and --ray do not keep."

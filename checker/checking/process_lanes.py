@@ -62,7 +62,7 @@ def add_process_lanes(
     lanes = (
         *(Lane(instance.name) for instance in view.instances),
         *services.values(),
-        *[ACTIONS] * has_actions,
+        *([ACTIONS] if has_actions else []),
     )
     return evolve(trace, steps=tuple(steps), lanes=lanes, has_processes=True)
 

@@ -73,7 +73,7 @@ def select(
         names = [*names, lowering.failure_invariant]
     if declaration.tabulation is not None:  # a failure stops all processes that share a heap
         needs_end = not set(names).isdisjoint(declaration.tabulation.at_end)
-        names = [*names, "no_process_fails", *["processes_end"] * needs_end]
+        names = [*names, "no_process_fails", *(["processes_end"] if needs_end else [])]
     if lowering and lowering.end_guard and not set(names).isdisjoint(lowering.at_end):
         names = [*names, lowering.end_guard]
     return Selection(

@@ -123,7 +123,8 @@ class Watcher:
             self._stack.append(at)
         elif event == "return":
             self._stack.pop()
-            self._exits += [at] * (not self._stack and code.co_name != "remember")
+            if not self._stack and code.co_name != "remember":
+                self._exits.append(at)
         elif event == "line":
             self._stack[-1] = at
             self._lines.append(at)

@@ -36,7 +36,8 @@ def add_tabulated_lanes(tabulation: Tabulation, trace: Trace) -> Trace:
         *services,
         *(each for each in called if each != ACTIONS),
     ]
-    lanes += [ACTIONS] * bool(tabulation.tables.actions)
+    if tabulation.tables.actions:
+        lanes.append(ACTIONS)
     return evolve(trace, steps=tuple(steps), lanes=tuple(dict.fromkeys(lanes)), has_processes=True)
 
 
@@ -84,7 +85,7 @@ def _narrate(tabulation: Tabulation, before: Step, step: Step, services: list[La
     first, own = label.parts[0], Lane(instance.name)
     text = str(label)
     for call in filter(None, (part.call for part in label.parts)):
-        text = text.replace(call.text + " → None" * call.is_farewell, call.quoted)
+        text = text.replace(call.text + (" → None" if call.is_farewell else ""), call.quoted)
     event = Event(own, text)
     if first.call is not None and first.reply is not None:
         service = Lane(first.call.lane)

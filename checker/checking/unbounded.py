@@ -199,7 +199,7 @@ class _Instance:
         covered = {prop.name for prop in result.properties}
         bounded = (
             *(prop.name for prop in selected if prop.name not in covered),
-            *[DEADLOCK] * chosen.deadlock,
+            *([DEADLOCK] if chosen.deadlock else []),
         )
         assert result.cluster is not None
         crashes = None if task.options.any_crashes else result.cluster.crashes

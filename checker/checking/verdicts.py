@@ -314,7 +314,7 @@ class _VerdictBuilder:
     def _violated_without_trace(self, violation: Violation, kind: PropertyKind, doc: str) -> PropertyResult:
         """Return the result of a violated property whose trace could not be reconstructed in time."""
         steps = violation.depth - 1
-        ground = f"a counterexample of {steps} step{'s' * (steps != 1)}, omitted: {violation.left_out}"
+        ground = f"a counterexample of {steps} step{'s' if steps != 1 else ''}, omitted: {violation.left_out}"
         return PropertyResult(violation.name, kind, doc, Verdict(Evidence.VIOLATED), ground)
 
     def _unrefuted(self, name: str, kind: PropertyKind, doc: str, *, unseen: int = 0) -> PropertyResult:
@@ -345,7 +345,7 @@ class _VerdictBuilder:
         trace: Trace,
     ) -> PropertyResult:
         steps = len(trace.steps) - 1
-        ground = f"a counterexample of {steps} step{'s' * (steps != 1)}"
+        ground = f"a counterexample of {steps} step{'s' if steps != 1 else ''}"
         return PropertyResult(name, kind, doc, Verdict(Evidence.VIOLATED), ground, why, trace)
 
     def _sometimes(self, prop: Property) -> PropertyResult:

@@ -76,7 +76,7 @@ def print_progress(text: str) -> None:
 def _print_error(text: str) -> None:
     """Print an error, on a line of its own."""
     is_open = click.get_current_context().meta.get(LINE_IS_OPEN, False)
-    click.echo("\n" * is_open + text, err=True)
+    click.echo(("\n" if is_open else "") + text, err=True)
 
 
 @contextmanager

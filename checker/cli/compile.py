@@ -85,7 +85,7 @@ def format_summary(name: str, code: Generated) -> str:
     packed = code.packed
     library = cache.library(code.text, name, require_compiler())
     lines = [
-        f"{name}: {packed.bits} bits a state, in {packed.words} word{'s' * (packed.words != 1)} of 64",
+        f"{name}: {packed.bits} bits a state, in {packed.words} word{'s' if packed.words != 1 else ''} of 64",
         f"{len(code.text.splitlines()):,} lines of C, compiled to {library}",
     ]
     if packed.bounds:

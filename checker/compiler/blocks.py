@@ -133,7 +133,7 @@ def unsupported_statement(node: ast.stmt, at: Location) -> Exception:
     )
     return subset_error(
         "subset/statement",
-        f"{'this ' * isinstance(node, ast.FunctionDef | ast.Delete)}`{noun}` is outside the supported Python subset",
+        f"{'this ' if isinstance(node, ast.FunctionDef | ast.Delete) else ''}`{noun}` is outside the supported Python subset",
         "The compiler supports a fixed list of statements.",
         instead,
         evolve(at, end=at.column + len(noun.split()[0])) if at.column else at,

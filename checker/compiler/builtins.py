@@ -162,7 +162,7 @@ def _sum(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None
 
 def _extreme(which: Any) -> Handler:
     def handler(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-        keywords = check_arguments(ctx, node, 1, 99, "key", *["default"] * (len(node.args) == 1))
+        keywords = check_arguments(ctx, node, 1, 99, "key", *(["default"] if len(node.args) == 1 else []))
         at = ctx.at(node)
 
         def by_key() -> Expr:

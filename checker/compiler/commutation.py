@@ -78,7 +78,7 @@ class _Effects:
                 return (
                     self.path(self.values[name])
                     if name in self.values
-                    else (name,) * (name in self.fold.accumulators) or None
+                    else ((name,) if name in self.fold.accumulators else ()) or None
                 )
             case Field(record=owner, name=name):
                 return (parent := self.path(owner)) and (*parent, name)

@@ -190,9 +190,8 @@ def check_comparable(left: FiniteType, right: FiniteType, at: Location) -> None:
             isinstance(operand_type, SeqType | TupleType) or is_named_tuple(operand_type)
             for operand_type in (a, b)
         ]
-        if (all(is_sequence) or DICT in (flavour(a), flavour(b))) and all(map(direct_parts, (a, b))) | all(
-            is_sequence
-        ):
+        is_dict_comparison = DICT in (flavour(a), flavour(b)) and all(map(direct_parts, (a, b)))
+        if all(is_sequence) or is_dict_comparison:
             _check_same_flavour(a, b, at)
         lengths = {
             len(direct_parts(operand_type))

@@ -293,7 +293,7 @@ def _match_arguments(
     for name, value in keywords.items():
         if name in nodes or not any(p.kind is p.VAR_KEYWORD for p in parameters):
             raise _argument_error(
-                ctx, target, f"has no {'further ' * (name in nodes)}parameter `{name}`", value
+                ctx, target, f"has no {'further ' if name in nodes else ''}parameter `{name}`", value
             )
     for p in parameters:
         if p.kind is p.VAR_POSITIONAL:

@@ -215,7 +215,7 @@ def _dict_domain(ctx: Context, owner: Expr, view: str, name: str) -> Domain | No
             variable := ctx.names.fresh(name if view == "keys" else "key"), type=type_.key, at=owner.at
         )
         slot = Get(owner, key, type=type_.value, at=owner.at)
-        qualifiers += [For(variable, owner), *[Where(build.is_present(slot))] * is_partial(type_)]
+        qualifiers += [For(variable, owner), *([Where(build.is_present(slot))] if is_partial(type_) else [])]
         value = build.present_value(slot, type_)
     else:
         assert isinstance(type_, SeqType)

@@ -82,7 +82,13 @@ def compile_method(
         return owner
     handler = find_method(owner.type, function.attr)
     require_flavour(
-        owner.type, ctx.at(node), MUTABLE, RANGE, DICT, UNORDERED, *[VIEW] * (function.attr == "isdisjoint")
+        owner.type,
+        ctx.at(node),
+        MUTABLE,
+        RANGE,
+        DICT,
+        UNORDERED,
+        *([VIEW] if function.attr == "isdisjoint" else []),
     )
     if handler is None:
         classes = [dict if flavour(option) == DICT else type(option) for option in options(owner.type)]

@@ -194,7 +194,7 @@ def _unpacking(edit: Edit, target: ast.Tuple | ast.List, name: str) -> list[ast.
     edit.let("unused", checked[0][1] if checked else build.TRUE)  # stuck if the length is wrong
     reads, writes = [], []
     for position, part in enumerate(target.elts):
-        index = position - count * any(stars[:position])
+        index = position - count if any(stars[:position]) else position
         text = f"[*xs[{position} : {position + 1 - count or ''}]]" if stars[position] else f"xs[{index}]"
         item = ctx.hidden_name()
         reads += ctx.statements(f"x = {text}", target, x=item, xs=name)

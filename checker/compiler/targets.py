@@ -83,7 +83,7 @@ def _destructure_tuple(
             VIEW,
             ITEMS,
             ITERATOR,
-            *[UNORDERED] * (len(targets) == 1),
+            *([UNORDERED] if len(targets) == 1 else []),
         )
         items = _sequence_items(value, len(targets), star)
     elif value.type == NOTHING:

@@ -223,7 +223,8 @@ class TypeTable:
             return
         written = python_class(cls)
         names: tuple[str, ...] = _SPECIAL_METHODS if written is cls else _PLAIN_SPECIAL_METHODS
-        names += ("__iter__", "__getitem__", "__len__", "__contains__") * issubclass(written, tuple)
+        if issubclass(written, tuple):
+            names += ("__iter__", "__getitem__", "__len__", "__contains__")
         if issubclass(written, BaseException):
             names = _HOOKS  # a state keeps only its class
         if written is cls and issubclass(cls, Sequence | Mapping):

@@ -115,7 +115,7 @@ def _describe_process_step(simulator: Simulator, after: TraceState, arrows: Sequ
         case [Arrow(is_reply=False) as request, Arrow(is_reply=True) as reply] if reply.fate != "lost":
             return f"{actor} calls {request.text}, and {request.receiver} {reply.text}."
     if step.outcome is Outcome.CRASH:
-        return f"{actor} crashes{' and restarts' * step.process.restart}."
+        return f"{actor} crashes{' and restarts' if step.process.restart else ''}."
     verb = ":" if step.start is None else {"start": "", "reply": " gets"}.get(step.start.kind, " runs")
     return f"{actor}{verb} {strip_locations(after.event.label)}."
 

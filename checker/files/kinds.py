@@ -89,4 +89,4 @@ def describe_json(data: Any) -> str:
     if {"process", "type"} <= set(data):
         return "a history of client operations, for `quorate history check`"
     names = ", ".join(f"`{name}`" for name in list(data)[:4])
-    return f"an object with {names}{' and others' * (len(data) > 4)}" if names else "an empty object"
+    return f"an object with {names}{' and others' if len(data) > 4 else ''}" if names else "an empty object"

@@ -220,7 +220,7 @@ class Adapter:
 
     def initial(self, function: Function, parameters: Sequence[Parameter], *, draft: bool) -> Function:
         """Wrap an @initial method. With `draft` it takes the default state, and may return nothing."""
-        kinds = [*[self._state] * draft, *(parameter.type for parameter in parameters)]
+        kinds = [*([self._state] if draft else []), *(parameter.type for parameter in parameters)]
         returns_state = source.returns_value(function)
 
         def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration) -> Any:

@@ -123,7 +123,7 @@ def changed_shared(
 ) -> MisuseError:
     """Return the error for an `action` that notices that `function` has left one object at several paths."""
     fields = list(dict.fromkeys(path[0] for path in paths))
-    places = " and in ".join(f"`{name}`" for name in fields) + " more than once" * (len(fields) == 1)
+    places = " and in ".join(f"`{name}`" for name in fields) + (" more than once" if len(fields) == 1 else "")
     names = [key for path in paths for key in reversed(path) if isinstance(key, str)]
     error = _error(
         "state/shared-object",

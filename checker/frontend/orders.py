@@ -64,7 +64,7 @@ class Order(Iteration):
         self.choices: list[Choice] = []
         self.taken: list[int] = []
         self.built: dict[int, Any] = {}
-        self._is_tied, self._script, self._default = is_tied, script, _LAST * is_reversed
+        self._is_tied, self._script, self._default = is_tied, script, _LAST if is_reversed else 0
         self._known: dict[Hashable, list[Any]] = {}
 
     def identify(self, kind: FiniteType) -> Hashable:

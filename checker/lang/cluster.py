@@ -444,7 +444,8 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         given = sorted(arguments.get("lost", ()), key=order)
         to = ", ".join(str(out.to) for out in given if isinstance(out, Outgoing))
         lost = " and ".join(
-            [f"to {to}"] * bool(to) + ["the reply"] * any(isinstance(out, Answer) for out in given)
+            ([f"to {to}"] if to else [])
+            + (["the reply"] if any(isinstance(out, Answer) for out in given) else [])
         )
         about = {
             "network_loses": f" (lost: {lost})",

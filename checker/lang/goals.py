@@ -97,7 +97,7 @@ class Goal:
         """A description for reports."""
         requests = "every accepted request, and a new one," if self.all_accepted else "a new request"
         subject = {
-            "answers": f"{requests} is answered{' at each node' * self.everywhere}",
+            "answers": f"{requests} is answered{' at each node' if self.everywhere else ''}",
             "grows": "the number grows",
             "converges": "the nodes converge",
             "reaches": "the condition becomes true",
@@ -137,7 +137,7 @@ def takes_model(function: Callable[..., Any]) -> bool:
 
 def _require(function: Any, *parameters: str) -> Callable[..., Any]:
     try:
-        signature(function).bind(*["self"] * takes_model(function), *parameters)
+        signature(function).bind(*(["self"] if takes_model(function) else []), *parameters)
     except (TypeError, ValueError):
         raise SpecError(
             "model/goal",

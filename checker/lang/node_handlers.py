@@ -245,7 +245,9 @@ class _Generator:
         ]
         for index, other in enumerate(self._parts):
             is_handled = self._is_instance("message", handled_types(other.code, "message"))
-            has_role = f" and any(self.{ROLES}[to] == {index} for to in group)" * issubclass(code, Role)
+            has_role = (
+                f" and any(self.{ROLES}[to] == {index} for to in group)" if issubclass(code, Role) else ""
+            )
             text = f"`{other.code.__name__}` has no @on_message handler for {{message!r}}"
             body += _indented(_guarded(f"not {is_handled}{has_role}", [f"raise TypeError(f{text!r})"]))
         text = f"{{value!r}} is not among the `replies=` of `{code.__name__}`"
@@ -311,7 +313,7 @@ class _Generator:
         }
         for cls in sorted(dict.fromkeys(handled_types(code, kind)), key=lambda cls: -len(cls.__mro__)):
             branches[self._is_instance(kind, [cls])] = [
-                f"running.{each.name}({kind}{', sender' * each.takes_sender})"
+                f"running.{each.name}({kind}{', sender' if each.takes_sender else ''})"
                 for each in handlers
                 if issubclass(cls, each.types)
             ]

@@ -234,10 +234,12 @@ def _plan_fields(
         cls, parts = get_origin(bare := strip_annotated(hint)), get_args(bare)
         if cls in (list, set, dict) and all(map(_is_immutable, parts)):
             copiers.append((name, cls if converts else methodcaller("copy")))
-            converters += [(name, set, find_converter(hint))] * (converts and cls is set)
+            if converts and cls is set:
+                converters.append((name, set, find_converter(hint)))
         elif not _is_immutable(hint) and name not in fixed_fields(code):
             copiers.append((name, copy_value))
-            converters += [(name, None, find_converter(hint))] * (converts and may_convert(hint))
+            if converts and may_convert(hint):
+                converters.append((name, None, find_converter(hint)))
     return copiers, converters
 
 

@@ -177,9 +177,9 @@ def _prove_node_classes(
 
 
 def _goals(request: ProofRequest) -> list[str]:
-    return [prop.name for prop in request.selected if prop.kind != "sometimes"] + [
-        DEADLOCK
-    ] * request.deadlock
+    return [prop.name for prop in request.selected if prop.kind != "sometimes"] + (
+        [DEADLOCK] if request.deadlock else []
+    )
 
 
 def _find_early_violation(request: ProofRequest, session: Session, free: FreeConstants) -> Result | None:
@@ -503,7 +503,9 @@ class _AnySize:
                 )
             others = sum(name in self.claims.pre_state and name != prop.name for name in induction.invariant)
             evidence = (
-                f"inductive together with {others} other{'s' * (others != 1)}" if others else "inductive"
+                f"inductive together with {others} other{'s' if others != 1 else ''}"
+                if others
+                else "inductive"
             )
             if induction.bounds or prop.name in self.free.bounded_lemmas:
                 evidence = f"{evidence}; for states within the bounds only"
@@ -642,4 +644,4 @@ def _format_sizes(sizes: Sequence[int]) -> str:
     """Format a list of sizes, as a range if they are consecutive."""
     if len(sizes) > 1 and list(sizes) == list(range(sizes[0], sizes[-1] + 1)):
         return f"sizes {sizes[0]} to {sizes[-1]}"
-    return f"size{'s' * (len(sizes) > 1)} {', '.join(map(str, sizes))}"
+    return f"size{'s' if len(sizes) > 1 else ''} {', '.join(map(str, sizes))}"

@@ -176,5 +176,5 @@ def _use_real_trace(failure: InductionFailure, violated: PropertyResult) -> Indu
         reachable=True,
         minimal=False,
         resists_search=False,
-        explanation=f"{headline}: a behaviour of {length} step{'s' * (length != 1)} from an initial state ends with this step",
+        explanation=f"{headline}: a behaviour of {length} step{'s' if length != 1 else ''} from an initial state ends with this step",
     )

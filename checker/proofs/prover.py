@@ -244,7 +244,7 @@ class Prover:
         helpers = len(
             [name for name in outcome.invariant if name in theory.invariants and name not in self.goals]
         )
-        with_help = f" together with {helpers} other{'s' * (helpers != 1)}" if helpers else ""
+        with_help = f" together with {helpers} other{'s' if helpers != 1 else ''}" if helpers else ""
         how = f"inductive{with_help}" if k == 1 else f"inductive over {k} states in a row{with_help}"
         if bounds:
             how = f"{how}; for states within the bounds only"

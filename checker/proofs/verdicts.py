@@ -96,7 +96,7 @@ class Verdicts:
         """Convert a counterexample to induction that starts in an initial state into a violation."""
         blank = self._unknown_result(failure.conjunct)
         steps = len(failure.trace.steps) - 1
-        evidence = f"a counterexample of {steps} step{'s' * (steps != 1)}"
+        evidence = f"a counterexample of {steps} step{'s' if steps != 1 else ''}"
         trace = evolve(failure.trace, kind="counterexample")
         return evolve(
             blank, verdict=Verdict(Evidence.VIOLATED), evidence=evidence, why=failure.why, trace=trace

@@ -38,7 +38,7 @@ def size_of(trace: Trace) -> str:
 
 
 def _format_steps(count: int) -> str:
-    return f"{count} step{'s' * (count != 1)}"
+    return f"{count} step{'s' if count != 1 else ''}"
 
 
 def violation_lines(
@@ -56,7 +56,7 @@ def violation_lines(
     has_doc = prop.doc and (verbose or prop.kind != "deadlock")
     doc = wrapped(f"{prop.title}: {prop.doc}", width, 0, "bold") if has_doc else []
     hints = [each for hint in prop.hints for each in wrapped(f"hint: {hint}", width)]
-    return [*heading, *[line()] * bool(heading), *doc, *reason, *hints]
+    return [*heading, *([line()] if heading else []), *doc, *reason, *hints]
 
 
 def _add_stacks(prop: PropertyResult, reason: list[Line], width: int, *, verbose: bool) -> list[Line]:
@@ -109,7 +109,11 @@ def trace_lines(
     hidden = () if verbose else getattr(first, "__quorate_bookkeeping__", ())
     parts = [part for part in list_parts(first) if part[0] not in hidden]
     if verbose or trace.kind == TO_INDUCTION or len(trace.steps) == 1:
-        lines += [line(start, "dim"), *named_lines(parts, width, 2), *[line()] * (len(trace.steps) > 1)]
+        lines += [
+            line(start, "dim"),
+            *named_lines(parts, width, 2),
+            *([line()] if len(trace.steps) > 1 else []),
+        ]
     elif trace.has_chosen_start:
         entries = (
             (f"each of {name}" if keys == "each" else name + keys, item)

@@ -107,12 +107,13 @@ class CheckReport(Report):
             return fit_verdict_line(code, *map(escape, list_wordings(first.result, code)))
         results = [each.result for each in self.outcomes if isinstance(each, Checked)]
         warnings = [text for result in results if not result.violated for text in result.warnings]
-        caveats = "; bounds apply" * any(result.limits and not result.violated for result in results)
-        caveats += f"; {counted(len(warnings), 'warning')}" * bool(warnings)
+        caveats = "; bounds apply" if any(result.limits and not result.violated for result in results) else ""
+        if warnings:
+            caveats += f"; {counted(len(warnings), 'warning')}"
         named, limits = headline(self.outcomes) + caveats, escape(summarise_limits(warnings))
         counts = headline(self.outcomes, with_names=False) + caveats
         shortest = counted(len(self.outcomes), "spec") + caveats
-        return fit_verdict_line(code, named + f" ({limits})" * bool(limits), named, counts, shortest)
+        return fit_verdict_line(code, named + (f" ({limits})" if limits else ""), named, counts, shortest)
 
     def text_of(
         self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False, is_alone: bool = True

@@ -99,7 +99,9 @@ def _describe_losses(diff: Difference) -> str:
 def _format_scope(diff: Difference, width: int, *, verbose: bool) -> list[Line]:
     edits = {
         kind: [
-            item.name + f": {item.detail}" * bool(item.detail) for item in diff.methods if item.where == kind
+            item.name + (f": {item.detail}" if item.detail else "")
+            for item in diff.methods
+            if item.where == kind
         ]
         for kind in ("changed", "added", "removed")
     }
@@ -111,9 +113,14 @@ def _format_scope(diff: Difference, width: int, *, verbose: bool) -> list[Line]:
         or f"changed: {'nothing that affects a step' if diff.same_steps else 'code or values outside the methods'}"
     )
     constants = " ".join(f"{name}={show(value)}" for name, value in diff.constants) or "none"
-    texts = [text, *[f"constants: {constants}"] * (verbose or not (_list_covered(diff) or diff.same_steps))]
+    texts = [
+        text,
+        *([f"constants: {constants}"] if verbose or not (_list_covered(diff) or diff.same_steps) else []),
+    ]
     texts += [f"only the {version} version has the constant {name}" for name, version in diff.given_to_one]
-    title = wrapped(f"{diff.old} -> {diff.new}" + f": {format_headline(diff)}" * verbose, width, 0, "bold")
+    title = wrapped(
+        f"{diff.old} -> {diff.new}" + (f": {format_headline(diff)}" if verbose else ""), width, 0, "bold"
+    )
     return [*title, *(each for text in texts for each in wrapped(text, width))]
 
 
@@ -343,7 +350,7 @@ def _format_new_assumptions(diff: Difference, width: int) -> Iterator[Line]:
         yield from wrapped(f"the new version needs no assumption that the old one did not need{more}", width)
     for need in diff.needs:
         names = ", ".join(need.properties)
-        text = f"only the new version needs `{need.name}`: with {need.without}, {names} fail{'s' * (len(need.properties) == 1)}"
+        text = f"only the new version needs `{need.name}`: with {need.without}, {names} fail{'s' if len(need.properties) == 1 else ''}"
         yield from wrapped(text, width, 0, "yellow")
 
 
@@ -396,7 +403,8 @@ def _format_counterexamples(diff: Difference, width: int, *, verbose: bool) -> I
         mark = None if step is None else (step, "impossible before")
         if mark and result.trace and result.trace.decisive and result.trace.decisive.step == step:
             mark = None  # the trace says so already, and what the old version does instead
-        yield from [line()] * bool(shown)
+        if shown:
+            yield (line())
         yield from (
             *_format_title(prop, diff, width),
             *violation_lines(result, width, verbose=verbose, mark=mark),

@@ -58,16 +58,21 @@ class DifferenceReport(Report):
                 if codes
                 else ["" if self.left_out else "no spec has changed"]
             )
-        tail = [f"{counted(len(self.left_out), 'change')} not compared"] * bool(self.left_out)
-        tail += ["a spec has an error"] * (self.exit_code == 2)
+        tail = [f"{counted(len(self.left_out), 'change')} not compared"] if self.left_out else []
+        if self.exit_code == 2:
+            tail.append("a spec has an error")
         if self.exit_code == 0:
             searched = [diff for diff in self.differences if diff.safety is not Safety.SAME_PROGRAM]
             warnings = sum(len(diff.warnings) for diff in self.differences)
-            tail += ["within bounds"] * any(diff.first is not None and diff.first.limits for diff in searched)
+            if any(diff.first is not None and diff.first.limits for diff in searched):
+                tail.append("within bounds")
             tail += [f"{', '.join(diff.restricted)} lost steps" for diff in searched if diff.restricted][:1]
-            tail += ["also in mixed clusters"] * any(diff.mixture is not None for diff in searched)
-            tail += ["a larger system fails"] * any(each.both for diff in searched for each in diff.attempts)
-            tail += [counted(warnings, "warning")] * bool(warnings)
+            if any(diff.mixture is not None for diff in searched):
+                tail.append("also in mixed clusters")
+            if any(each.both for diff in searched for each in diff.attempts):
+                tail.append("a larger system fails")
+            if warnings:
+                tail.append(counted(warnings, "warning"))
         return ["; ".join(filter(None, (head, *tail))) for head in heads]
 
     def json(self) -> str:
@@ -92,21 +97,21 @@ def _summarise_difference(diff: Difference) -> list[str]:
         names = ", ".join(prop.name for prop in diff.lost), counted(len(diff.lost), "property")
         return [
             f"the change breaks {text}{tail}"
-            for tail in (f" ({raised})" * bool(raised), "")
+            for tail in (f" ({raised})" if raised else "", "")
             for text in names
         ]
     if diff.unsafe_together:
         return ["a cluster that mixes both versions violates a property"]
     if diff.safety is None:
-        more = f", and {len(diff.open) - 1} more" * (len(diff.open) > 1)
+        more = f", and {len(diff.open) - 1} more" if len(diff.open) > 1 else ""
         return [
             *(text + more for text in diff.open[:1]),
             f"no regression found, but see the {counted(len(diff.open), 'point')} above",
         ]
-    why = difference.SAFETY[diff.safety] + ", and every changed line ran" * bool(diff.changed_lines)
+    why = difference.SAFETY[diff.safety] + (", and every changed line ran" if diff.changed_lines else "")
     gained, failing = (
         [
-            f"{verb} {text}; " * bool(props)
+            (f"{verb} {text}; " if props else "")
             for text in (", ".join(x.name for x in props), counted(len(props), "property"))
         ]
         for verb, props in (("fixes", diff.gained), ("still violates", diff.still_failing))

@@ -28,15 +28,15 @@ def list_wordings(result: Result, exit_code: int) -> list[str]:
     brief = str(result.verdict) if result.holds else "no violation was found"
     if result.holds and result.limits and result.verdict.evidence is not Evidence.WITHIN_BOUNDS:
         head, brief = f"{head} within bounds", f"{brief} within bounds"
-    strict = "rejected by --strict[-bounds]; " * (exit_code != result.exit_code)
+    strict = "rejected by --strict[-bounds]; " if exit_code != result.exit_code else ""
     head, brief = strict + head, strict + brief
     notes = "".join(f"; {text}" for text in _list_limits(result))
-    warnings = f"; {counted(len(result.warnings), 'warning')}" * bool(result.warnings)
+    warnings = f"; {counted(len(result.warnings), 'warning')}" if result.warnings else ""
     limits = summarise_limits(result.warnings)
-    named, above = warnings + f" ({limits})" * bool(limits), "; limits above" * bool(notes)
+    named, above = warnings + (f" ({limits})" if limits else ""), "; limits above" if notes else ""
     heads = head + _count_states(result), head, brief if limits and result.holds else head
     shorter = head + notes, head + above, brief + above
-    fullest = [text + notes + named for text in heads] + [f"{strict}{limits}"] * bool(limits and strict)
+    fullest = [text + notes + named for text in heads] + ([f"{strict}{limits}"] if limits and strict else [])
     return [*fullest, *(text + warnings for text in shorter)]
 
 

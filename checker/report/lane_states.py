@@ -42,7 +42,7 @@ def _format_words(state: LaneState | None) -> str:
 
 def _format_boxes(state: LaneState | None) -> str:
     rows = [part for part in state or () if isinstance(part, tuple)]
-    return " ".join("".join(f"[{item}]" for item in row) for row in rows if row) or EMPTY * bool(rows)
+    return " ".join("".join(f"[{item}]" for item in row) for row in rows if row) or (EMPTY if rows else "")
 
 
 def _find_actor_state(trace: Trace, number: int) -> LaneState | None:

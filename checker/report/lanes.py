@@ -72,7 +72,7 @@ def draw(
 ) -> list[Line]:
     """Return the table. `mark` is a note for one step number, and `verbose` adds the details of each step."""
     rows = [_describe(trace, number, verbose=verbose) for number in range(1, len(trace.steps))]
-    title = "changes" * any(row.changes for row in rows)
+    title = "changes" if any(row.changes for row in rows) else ""
     if not title and any(step.lanes for step in trace.steps):  # as for real nodes, and in exercises
         title, texts = tabulate_states(trace)
         if max(map(len, texts)) > width // 2:
@@ -263,7 +263,7 @@ def _lay_out(trace: Trace, rows: Sequence[_Row], width: int, title: str) -> dict
     header = f"{frame.header:<{split}}{' ' * GAP}{title}".rstrip()
     end = min(room, max(len(header), *(len(body) for _, body, _ in cells)))
     header = f"{header:<{min(end, width - digits - 2 * GAP - len(file))}}{' ' * GAP}{file}".rstrip()
-    table = {-1: [line(" " * (digits + GAP) + header, "dim")] * bool(header)}
+    table = {-1: [line(" " * (digits + GAP) + header, "dim")] if header else []}
     for row, body, place in cells:
         gutter = f"{'' if row.number in table else row.numbers:>{digits}}{' ' * GAP}"
         pieces = (gutter, "dim"), (f"{body:<{end}}{' ' * GAP}" if place else body, ""), (place, "dim")

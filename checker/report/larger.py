@@ -48,7 +48,8 @@ def list_instances(result: Result) -> list[Row]:
         values = base | {name: show(value) for name, value in attempt.constants}
         values |= {IN_FLIGHT: "any"} if attempt.unbounded else {}
         row = Row(values | _format_faults(attempt.cluster), _format_outcome(attempt))
-        rows += [row] * (row not in rows)
+        if row not in rows:
+            rows.append(row)
     return rows + ([_merge_simulated(simulated, result)] if simulated else [])
 
 
@@ -64,16 +65,16 @@ def _format_exceptions(size: ClusterSize | None) -> str:
 def _format_outcome(attempt: WithLarger) -> str:
     """Walks that were stopped are listed with what they covered, not as a search that could be finished."""
     if (sample := attempt.sample) is not None:
-        notes = [f"{sample.abandoned:,} abandoned"] * bool(sample.abandoned) + [attempt.said]
+        notes = ([f"{sample.abandoned:,} abandoned"] if sample.abandoned else []) + [attempt.said]
         text = ", ".join(filter(None, [f"sampled: {counted(sample.walks, 'random walk')}", *notes]))
     else:
         text = "cannot be checked" if attempt.outcome == "refused" else attempt.outcome
         text += _format_exceptions(attempt.cluster)
-        text += f" for {', '.join(attempt.only)}" * bool(
-            attempt.only and (attempt.outcome == "not finished" or attempt.is_smaller)
-        )
-    text += f" (except {', '.join(attempt.both)})" * bool(attempt.both)
-    return text + f", reaches {', '.join(attempt.reached)}" * bool(attempt.reached)
+        if attempt.only and (attempt.outcome == "not finished" or attempt.is_smaller):
+            text += f" for {', '.join(attempt.only)}"
+    if attempt.both:
+        text += f" (except {', '.join(attempt.both)})"
+    return text + (f", reaches {', '.join(attempt.reached)}" if attempt.reached else "")
 
 
 def _merge_simulated(attempts: Sequence[WithLarger], result: Result) -> Row:
@@ -126,7 +127,10 @@ def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
         constants = _format_constants(last.constants)
         searched = f"with the larger bounds {constants}" if constants else "on an unbounded network"
         return [
-            ("found", "by simulation" + f" with {constants}" * bool(constants) if last.sample else searched)
+            (
+                "found",
+                "by simulation" + (f" with {constants}" if constants else "") if last.sample else searched,
+            )
         ]
     claims = ", or ".join(map(_format_constants, result.unfinished_claims))
     texts = {"declared, but not searched to the end": claims, "progress": _describe_progress(result)}
@@ -142,7 +146,9 @@ def _describe_progress(result: Result) -> str:
     if result.cluster is None or result.mode != "check" or result.of_real_nodes or has_liveness:
         return ""
     is_simulated = any(attempt.sample and attempt.sample.nodes for attempt in result.larger_bounds)
-    return "not checked" + ". Declare or select a goal, such as `serves = Goal.answers()`" * is_simulated
+    return "not checked" + (
+        ". Declare or select a goal, such as `serves = Goal.answers()`" if is_simulated else ""
+    )
 
 
 def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str, str]]:
@@ -166,7 +172,7 @@ def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str,
     for attempt in reversed(result.larger_bounds) if result.stopped else ():
         is_complete = attempt.cluster and not attempt.cluster.bounded
         if attempt.is_smaller or (attempt.unbounded and is_complete and not attempt.constants):
-            options = ["--unbounded-network"] * attempt.unbounded
+            options = ["--unbounded-network"] if attempt.unbounded else []
             return [("This finishes", format_command("check", [attempt], *options))]
     for attempt in () if result.violated or result.stopped else result.larger_bounds:
         if (
@@ -174,7 +180,7 @@ def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str,
             and attempt.sample is None
             and (attempt.constants or attempt.unbounded)
         ):
-            options = ["--unbounded-network"] * attempt.unbounded
+            options = ["--unbounded-network"] if attempt.unbounded else []
             return [("To finish", format_command("check", [attempt], *options))]
     return []
 

@@ -67,7 +67,7 @@ class MutationReport(Report):
 
 def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False, verbose: bool = False) -> str:
     """Format the undecided and surviving mutants, after all others if `verbose`, and then the verdict line."""
-    lines = wrapped(mutation.spec + f"  {mutation.seconds:.0f} s" * verbose, width, 0, "bold")
+    lines = wrapped(mutation.spec + (f"  {mutation.seconds:.0f} s" if verbose else ""), width, 0, "bold")
     lines += [each for item in _describe_scope(mutation) for each in wrapped(item, width)]
     for title, mutants in _group_by_outcome(mutation, verbose=verbose):
         lines += [line(), line(f"{title} ({len(mutants)})", "bold")] if mutants else []
@@ -106,7 +106,7 @@ def _count_outcomes(mutation: Mutation) -> str:
     parts.append(f"{fates['noticed']} {'killed' if of_steps else 'needed'}")
     parts += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
     count = len(mutation.unmutated)
-    return ", ".join(parts) + f"; {counted(count, 'function')} not mutated" * bool(count)
+    return ", ".join(parts) + (f"; {counted(count, 'function')} not mutated" if count else "")
 
 
 def _describe_inherited(mutation: Mutation) -> str:

@@ -88,7 +88,8 @@ def _format_summary(result: Result, proof: Proof, width: int) -> list[Line]:
     if proof.invariant:
         internal = {lemma.name for lemma in proof.found if not lemma.source}
         names = [name for name in proof.invariant if name not in internal]
-        names += [f"{counted(len(internal), 'lemma')} that a spec cannot write"] * bool(internal)
+        if internal:
+            names.append(f"{counted(len(internal), 'lemma')} that a spec cannot write")
         lines += wrapped(f"inductive invariant: {', '.join(names)}", width)
     if proof.candidates:
         lines += wrapped(

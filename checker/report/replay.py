@@ -22,7 +22,7 @@ def render(replay: Replay, shown: Trace | None = None, *, width: int = 100, colo
     else:
         lines = _format_divergence(replay.divergence, width)
     if shown is not None:
-        lines += [line()] * bool(lines) + [*trace_lines(shown, width)]
+        lines += ([line()] if lines else []) + [*trace_lines(shown, width)]
     if shown is not None or replay.divergence is not None:
         lines.append(line())
     lines += _format_reproduction(replay, width)

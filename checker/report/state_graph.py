@@ -30,7 +30,7 @@ def render(graph: StateGraph) -> str:
     boxes = [(max(map(len, text)) * svg.LETTER + 16, len(text) * LINE + 10.0) for text in texts]
     rows = _rows(graph)
     places, width, height = _places(rows, boxes)
-    title = f"{graph.spec}: {len(graph.nodes)} state{'s' * (len(graph.nodes) != 1)}"
+    title = f"{graph.spec}: {len(graph.nodes)} state{'s' if len(graph.nodes) != 1 else ''}"
     legend = "blue: initial states; red: states that violate the named property"
     if graph.beyond:
         legend += f"; {graph.beyond} steps out of bounds are omitted"

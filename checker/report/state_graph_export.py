@@ -52,7 +52,7 @@ def render_dot(graph: StateGraph) -> str:
     lines = [f"digraph {_quote(graph.spec)} {{", "  node [shape=box];"]
     for number, node in enumerate(graph.nodes):
         label = "\n".join([show(node.state), *(f"violates {name}" for name in node.violated)])
-        style = ", style=bold" * (node.depth == 0) + ", color=red" * bool(node.violated)
+        style = (", style=bold" if node.depth == 0 else "") + (", color=red" if node.violated else "")
         lines.append(f"  {number} [label={_quote(label)}{style}];")
     lines += [f"  {edge.source} -> {edge.target} [label={_quote(edge.label)}];" for edge in graph.edges]
     return "\n".join([*lines, "}", ""])

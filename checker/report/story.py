@@ -37,7 +37,7 @@ def draw_stories(trace: Trace, width: int, indent: int, *, verbose: bool) -> dic
     lines = defaultdict(list)
     for (number, event), lane in zip(rows, lanes, strict=True):
         lane, name, place = lane[:lane_width].ljust(lane_width), event.task, event.place
-        style = "yellow" * (event.kind not in (*_ROUTINE, "create", "end"))
+        style = "yellow" if event.kind not in (*_ROUTINE, "create", "end") else ""
         for part in _wrap(event.text, room, len(place)):
             text = part.ljust(room - len(place)) if place else part
             lines[number].append(
@@ -102,7 +102,9 @@ def stack_lines(stacks: Sequence[TaskStack], width: int) -> list[Line]:
     column = max((len(frame.place) for frames in groups for frame in frames), default=0)
     lines = []
     for frames, names in groups.items():
-        lines.append(line(f"  {', '.join(names)} wait{'s' * (len(names) == 1)}{' at' * bool(frames)}"))
+        lines.append(
+            line(f"  {', '.join(names)} wait{'s' if len(names) == 1 else ''}{' at' if frames else ''}")
+        )
         for frame in frames:
             lines += wrapped(
                 f"{frame.place:<{column}}  {frame.function}: {frame.text}", width, 4, hang=column + 4

@@ -148,8 +148,8 @@ def _describe_verdict(result: Result) -> str:
     if result.violated:
         return f"violated: {', '.join(prop.name for prop in result.violated)}"
     is_proved = result.verdict.evidence in (Evidence.PROVED, Evidence.PROVED_ANY)
-    bounded = ", but only within bounds that some steps exceed" * bool(is_proved and result.limits)
-    return f"{result.verdict}{bounded}" + f" ({result.stopped})" * bool(result.stopped)
+    bounded = ", but only within bounds that some steps exceed" if is_proved and result.limits else ""
+    return f"{result.verdict}{bounded}" + (f" ({result.stopped})" if result.stopped else "")
 
 
 def join_names(names: Sequence[str]) -> str:
@@ -191,7 +191,7 @@ def _format_violations(result: Result, width: int) -> list[Line]:
         traces += [] if prop.trace is None else [(prop.trace.steps, prop.trace.loop)]
         lines.append(line())
         if len(result.violated) > 1:
-            lines += wrapped(f"{prop.name}{', by the same steps' * is_repeated}:", width, 0, _BAD)
+            lines += wrapped(f"{prop.name}{', by the same steps' if is_repeated else ''}:", width, 0, _BAD)
         lines += reason_lines(prop, width) if is_repeated else violation_lines(prop, width)
     return lines
 

@@ -164,7 +164,7 @@ def _cut_to_difference(*values: Any) -> Iterator[str]:
     start = _count_shared(*values)
     tail = _count_shared(*(each[start:][::-1] for each in values))
     for each in values:
-        yield "…" * bool(start) + show(each[start : len(each) - tail]) + "…" * bool(tail)
+        yield ("…" if start else "") + show(each[start : len(each) - tail]) + ("…" if tail else "")
 
 
 def _count_shared(first: Any, second: Any) -> int:

@@ -89,7 +89,7 @@ def _summarise_batch(spec: str, entries: Sequence[BatchEntry]) -> str:
 
 
 def _count(number: int, noun: str) -> str:
-    return f"{number} {noun}{'s' * (number != 1)}"
+    return f"{number} {noun}{'s' if number != 1 else ''}"
 
 
 def _format_step_count(result: Validation) -> str:

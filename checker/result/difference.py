@@ -296,7 +296,9 @@ class Difference(InNotebook):
     """The packages that the old and the new version import."""
 
     def __str__(self) -> str:
-        lost = [prop.name for prop in self.lost] + ["safety during a rolling upgrade"] * self.unsafe_together
+        lost = [prop.name for prop in self.lost] + (
+            ["safety during a rolling upgrade"] if self.unsafe_together else []
+        )
         head = "nothing is lost" if self.is_decided else "inconclusive"
         summary = f"lost: {', '.join(lost)}" if lost else "; ".join((head, *self.open[:1]))
         return f"{self.old} → {self.new}: {summary}"
@@ -443,7 +445,11 @@ class Difference(InNotebook):
         widen = self._command("diff", constants=off) if off else self._command("explore")
         for line in self.unrun:
             subject = "the deleted" if line.is_old else "the changed"
-            yield f"{subject} `{line.text}` never ran{' in the old version' * line.is_old}", line.at, widen
+            yield (
+                f"{subject} `{line.text}` never ran{' in the old version' if line.is_old else ''}",
+                line.at,
+                widen,
+            )
         for name in self.stalls[:1]:
             text = f"even without faults, only the old version always reaches the goal {name}; declare it if it matters"
             yield text, "", self._command("diff", "--verbose")

@@ -136,7 +136,7 @@ class Trace(InNotebook):
 
     def __str__(self) -> str:
         steps = len(self.steps) - 1
-        return f"{self.kind} of {steps} step{'s' * (steps != 1)}"
+        return f"{self.kind} of {steps} step{'s' if steps != 1 else ''}"
 
     @property
     def stops(self) -> bool:

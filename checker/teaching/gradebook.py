@@ -121,7 +121,7 @@ def format_gradescope(mark: Mark) -> str:
                 "max_score": round(check.points, 4),
                 "status": "passed" if check.passed else "failed",
                 "output": escape_lines(
-                    f"{check.feedback.removesuffix('.')}.\n\n{mark.counterexample * is_illustrated}".strip()
+                    f"{check.feedback.removesuffix('.')}.\n\n{mark.counterexample if is_illustrated else ''}".strip()
                 ),
                 "output_format": "text",
                 "visibility": "after_published" if check.hidden else "visible",

@@ -175,7 +175,7 @@ class Host:
         if classes:
             raise _FormError("other-class", f"`{classes[-1].__name__}` is not a subclass of `{base}`")
         raise _FormError(
-            "other-class", f"the file has no subclass of `{base}`" + (f" named `{name}`" * bool(name))
+            "other-class", f"the file has no subclass of `{base}`" + (f" named `{name}`" if name else "")
         )
 
     def _call(self, method: str, constants: Sequence[str], arguments: list[Any]) -> dict[str, Any]:

@@ -37,7 +37,11 @@ class _Keys(Serialiser):
     def _refer_to(self, value: Any, queue: list[Any]) -> Any:
         definition = type(value) if isinstance(value, Enum) else value
         if isinstance(definition, type | FunctionType) and "<" not in definition.__qualname__:
-            return [definition.__module__, definition.__qualname__, repr(value) * isinstance(value, Enum)]
+            return [
+                definition.__module__,
+                definition.__qualname__,
+                repr(value) if isinstance(value, Enum) else "",
+            ]
         return super()._refer_to(value, queue)
 
 

@@ -103,7 +103,8 @@ def describe(name: str, node: ast.stmt, doc: str, depth: int) -> str:
         if decorators & {"property", "cached_property"}:
             return format_directive("property", name, [f":type: {json.dumps(result)}"], doc, depth)
         options = [f":{option}:" for option in sorted(decorators & {"classmethod", "staticmethod"})]
-        options += [":async:"] * isinstance(node, ast.AsyncFunctionDef)
+        if isinstance(node, ast.AsyncFunctionDef):
+            options.append(":async:")
         signature = f"{name}({format_parameters(node)}) -> {result}"
         return format_directive("method" if depth else "function", signature, options, doc, depth)
     assert isinstance(node, ast.Assign | ast.AnnAssign)

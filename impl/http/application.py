@@ -187,5 +187,5 @@ async def handle_refusal(request: Request, error: Exception) -> Response:
             {"Retry-After": "1"},
         )
     query = request.scope["query_string"]
-    target = request.scope["raw_path"] + b"?" * bool(query) + query
+    target = request.scope["raw_path"] + (b"?" + query if query else b"")
     return Response(status_code=307, headers={"Location": error.instead + target.decode()})

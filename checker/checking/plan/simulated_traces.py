@@ -172,7 +172,7 @@ class Reporter:
                     f"the steps from {loop} on repeat{'' if stall.loop.is_exact else ', with other numbers'}"
                 )
             trace = trace_of(system.declaration, moves, "counterexample")
-            hints = (*[GROUP_HINT] * (len(stall.connected) < len(moves[0].state.nodes)), GUARD_HINT)
+            hints = (*([GROUP_HINT] if len(stall.connected) < len(moves[0].state.nodes) else []), GUARD_HINT)
             evidence = f"stuck after {counted(stall.healed - 1, 'step')}"
             doc = progress.goals[goal].doc
             violated = PropertyResult(
@@ -291,7 +291,7 @@ def _find_fault(declaration: Declaration, trace: Trace) -> Fault | None:
         values: list[tuple[FiniteType, Any]] = [
             (each.type, value) for each, value in parameters if each.over_type
         ]
-        for kind, value in values + [(declaration.state, step.world)] * (step.world is not None):
+        for kind, value in values + ([(declaration.state, step.world)] if step.world is not None else []):
             try:
                 fault = kind.fault(freeze(kind, value) if declaration.plain else value)
             except Misfit as misfit:

@@ -56,9 +56,11 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
     if unbounded is not None and is_safe and not is_asked_for:
         cut = WithLarger((), "not finished", recheck.counts.distinct, first.stopped or "", only=tuple(names))
         recheck.forget_own_network()
-        recheck.tried += [cut] * bool(names)
+        if names:
+            recheck.tried.append(cut)
         recheck.first = _add_witnesses(unbounded, first)
-        recheck.warnings += [_warn(names, smaller)] * bool(names)
+        if names:
+            recheck.warnings.append(_warn(names, smaller))
     elif smaller is not None and first.unfinished is not None:
         recheck.first = evolve(first, unfinished=evolve(first.unfinished, cheaper=()))
     recheck.tried += [] if smaller is None else [smaller]

@@ -123,7 +123,7 @@ class Tabulation:
         """Return the first lines that explain a false invariant, and whether its source can be interpreted for more."""
         if name == FAILURES:
             return self.view.list_failures(state, None), False
-        return ["all processes have ended"] * (name in self.at_end), True
+        return ["all processes have ended"] if name in self.at_end else [], True
 
     def match_arguments(self, state: Configuration, action: int, arguments: Sequence[Any]) -> tuple[Any, ...]:
         """Return the arguments of the step that a saved one stands for. Another version of the code may call with other

@@ -80,7 +80,7 @@ class Obligations:
             kept = {rank: sources[index] for rank, index in _rank_waits(move.local).items()}
             ranks = met.setdefault((move.local, move.view, move.spent), set())
             ranks.update(rank for rank, index in before.items() if kept.get(rank) != index)
-            ranks.update([(move.member, READY)] * (READY in served))
+            ranks.update([(move.member, READY)] if READY in served else [])
         return met
 
     def _compute_enabled(self, state: Configuration) -> set[Rank]:
@@ -121,7 +121,8 @@ class Obligations:
                 runs_on = all(origin.event.kind is EventKind.RESUME for origin in move.events)
                 if runs_on and position in sources and not self._exceeds_bound(move):
                     after = move.local, move.view, sources.index(position)
-                    queue += [after] * (after not in queue)
+                    if after not in queue:
+                        queue.append(after)
         return False
 
     def _exceeds_bound(self, move: Move) -> bool:
@@ -134,7 +135,7 @@ class Obligations:
         is_own = all(
             local is moved or local is old for local, moved in zip(state[2:], after[2:], strict=True)
         )
-        targets = [(old, state[0], state[1]), *[(new, after[0], after[1])] * is_own]
+        targets = [(old, state[0], state[1]), *([(new, after[0], after[1])] if is_own else [])]
         return any(rank in met.get(target, ()) for target in targets)
 
 

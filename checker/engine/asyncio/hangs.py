@@ -53,7 +53,7 @@ class HangFinder:
         self._system, self._states = system, states
         selected = [each.name for each in (*checks.always, *checks.sometimes)]
         self.names = [
-            *[DEADLOCK] * checks.deadlock,
+            *([DEADLOCK] if checks.deadlock else []),
             *(n for n in selected if n in tabulation.at_end or n == END),
         ]
         self._faults, self._can_end = faults_of(system), False

@@ -197,7 +197,7 @@ def _reader_of(cls: type[Any]) -> Parts:
         return native
     hidden = {
         "_attrs_cached_hash",
-        *(("_number", "_origin", "iteration") * cls.__module__.startswith("checker.")),
+        *(("_number", "_origin", "iteration") if cls.__module__.startswith("checker.") else ()),
     }
     hidden |= {"_when"} if cls is asyncio.TimerHandle else set()  # the loop lists the time if it matters
 

@@ -210,7 +210,7 @@ class ObservedRun(Run):
             target.last_wait.is_detail = False
         waiter = target.task._fut_waiter
         is_woken = waiter is not None and waiter.done() and not waiter.cancelled()
-        state = " (already woken)" if is_woken else " (not yet started)" * (target.last_wait is None)
+        state = " (already woken)" if is_woken else (" (not yet started)" if target.last_wait is None else "")
         stack = self._read_running(frame)
         if self._acting is None or (self._acting.lane is target.lane and not stack):
             self.records.append(Record(target, "cancel", f"is cancelled{state}"))

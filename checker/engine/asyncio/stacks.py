@@ -62,7 +62,7 @@ def read_stack(frames: Iterable[FrameType], lines: Iterable[int] = ()) -> Stack:
             package = str(frame.f_globals.get("__name__")).partition(".")[0]
             is_users = owner_of(file) is Owner.USER
             stack.append(
-                Position(Location(file, line or 0), frame.f_code.co_qualname, package * (not is_users))
+                Position(Location(file, line or 0), frame.f_code.co_qualname, "" if is_users else package)
             )
     return tuple(stack)
 

@@ -147,7 +147,9 @@ class ProcessStep:
         pending, self.context.pending_import = self.context.pending_import, None
         if pending is not None:
             load, folder = pending
-            added = [folder] * (bool(folder) and folder not in sys.path)  # as while the spec was loaded
+            added = (
+                [folder] if bool(folder) and folder not in sys.path else []
+            )  # as while the spec was loaded
             sys.path += added
             with suppress(Exception):  # the code will meet the error again
                 load()
@@ -332,7 +334,8 @@ class ProcessStep:
                 gaps[TIE] = "in the same millisecond as the last reading"
         gap, note = [*gaps.items()][self.script.pick(len(gaps)) if len(gaps) > 1 else 0]
         self._may_pause &= not may_pause
-        self.notes += [note] * bool(note)
+        if note:
+            self.notes.append(note)
         now = time.now + gap * self.may_choose
         self.time = time._replace(now=now, was_read=True, pauses=time.pauses + bool(note))
         return now / 1e6
@@ -357,8 +360,10 @@ class ProcessStep:
         if is_sample or name not in self.context.replaced:
             self.context.replaced[name] = "sampled" if is_sample else "exhausted"
         option = self._pick(name, options)
-        self.notes += [f"{name} picks {show(option)}"] * (len(options) > 1)
-        self.samples += self.notes[-1:] * is_sample
+        if len(options) > 1:
+            self.notes.append(f"{name} picks {show(option)}")
+        if is_sample:
+            self.samples += self.notes[-1:]
         return option
 
     def _pick(self, name: str, options: Sequence[T]) -> T:
@@ -381,7 +386,8 @@ class ProcessStep:
             return members
         if self._reverses is None:
             self._reverses = bool(self.script.pick(2))
-            self.notes += ["iterating over a set in reverse"] * self._reverses
+            if self._reverses:
+                self.notes.append("iterating over a set in reverse")
         if self._reverses and len(members) > 2:
             self.order_site = locate(frame)
             self.context.has_sampled_order = True
@@ -426,7 +432,8 @@ class ProcessStep:
         if not listed:
             self.abort(Blocked())
         option = self._pick("choose", listed)
-        self.notes += [f"choosing {show(option)}"] * (len(listed) > 1)
+        if len(listed) > 1:
+            self.notes.append(f"choosing {show(option)}")
         return option
 
     async def wait(self, condition: Callable[[], object], label: str) -> None:

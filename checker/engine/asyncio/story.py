@@ -95,7 +95,7 @@ def _name_tasks(run: ObservedRun, *, is_alone: bool) -> dict[Actor, str]:
             name = name.rpartition(".")[2] or name
             name = name if is_alone and name != process else f"{process}/{name}"
             counts[name] += 1
-            names[actor] = name + f"#{counts[name]}" * (counts[name] > 1)
+            names[actor] = name + (f"#{counts[name]}" if counts[name] > 1 else "")
     return names
 
 

@@ -307,7 +307,7 @@ class Tables:
         entries, counts = [], Counter[Any]()
         for move in moves.values():
             instance = self.instances[move.member]
-            action = self.action_names.index(instance.process + "_fault" * move.is_fault)
+            action = self.action_names.index(instance.process + ("_fault" if move.is_fault else ""))
             key = move.member, self._label(move.parts, 1)
             counts[key] += 1
             arguments = (*map(show, instance.identity), self._label(move.parts, counts[key]))
@@ -344,7 +344,7 @@ class Tables:
     def _label(self, parts: tuple[Part, ...], number: int) -> Label:
         if (label := self._labels.get((parts, number))) is None:
             text = SAME_TURN.join(part.format() for part in parts)
-            label = self._labels[parts, number] = Label(text + f" ({number})" * (number > 1))
+            label = self._labels[parts, number] = Label(text + (f" ({number})" if number > 1 else ""))
             label.parts = parts
         return label
 
@@ -356,7 +356,7 @@ class Tables:
                     (index, arguments), partial(self._act, action, arguments), action.function
                 )
                 for is_enabled, writes, replaced, notes in atomic.run(view):
-                    held = [local.heap.held for local in state[2:]] * is_enabled
+                    held = [local.heap.held for local in state[2:]] if is_enabled else []
                     self.context.require_unmoved(replaced, held, is_process=False)
                     if is_enabled and (writes or not action.draft):
                         self.action_writes.update((field, view[field], value) for field, value in writes)

@@ -22,7 +22,14 @@ class TabulatedView(ProcessView):
         self._tables = tables = source
         processes = {
             each.process: Process(
-                each.process, "me" if each.identity else None, each.restart, "", None, (), None, each.daemon
+                name=each.process,
+                identity="me" if each.identity else None,
+                restart=each.restart,
+                daemon=each.daemon,
+                field="",
+                late=None,
+                gathers=(),
+                shared=None,
             )
             for each in tables.instances
         }

@@ -70,8 +70,9 @@ def require_conditions(declaration: Declaration) -> None:
         raise Unsupported("its links are FIFO")
     if isinstance(model, TimedCluster) and model.max_delay is not None:
         raise Unsupported("its messages have a `max_delay`")
-    for prop in declaration.boundary:
-        raise Unsupported(f"the boundary `{prop.name}` constrains the whole state (bound the types instead)")
+    if declaration.boundary:
+        name = declaration.boundary[0].name
+        raise Unsupported(f"the boundary `{name}` constrains the whole state (bound the types instead)")
     require_standard_environment(declaration)
 
 
@@ -127,12 +128,13 @@ def _only_restricts(method: Any, name: str, is_plain: bool) -> bool:
         return False
     parameters = [argument.arg for argument in node.args.args]
     nothing = {"with_message": parameters[1], "taken_off": "frozenset()"}.get(name, "None")
-    results = {nothing, f"super().{name}({', '.join(parameters[1:])})"}
+    delegation = f"super().{name}({', '.join(parameters[1:])})"
+    results = {ast.dump(ast.parse(text, mode="eval").body) for text in (nothing, delegation)}
 
     def is_result(value: ast.expr | None) -> bool:
         if isinstance(value, ast.IfExp):
             return is_result(value.body) and is_result(value.orelse)
-        return ast.unparse(value or ast.Constant(None)) in results
+        return ast.dump(value or ast.Constant(None)) in results
 
     def is_harmless(part: ast.AST) -> bool:
         match part:

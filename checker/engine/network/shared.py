@@ -155,7 +155,7 @@ class SharedStates:
 
     def _number_atom(self, field: int, value: Any) -> int:
         fault = self._atom_kinds[field].fault(value)
-        path = self._paths[field] + "{}" * isinstance(self.kinds[field], SetType)
+        path = self._paths[field] + ("{}" if isinstance(self.kinds[field], SetType) else "")
         excess = fault and describe_excess(fault.under(path))
         number = self.atoms.number((field, value))
         if excess:

@@ -174,7 +174,7 @@ class Tracker:
         fetch = partial(self._fetch, state, side, reads, is_lazy)
         if is_lazy:
             return self._build_proxy(self._world, fetch)
-        hidden = ("in_flight", "links", "waited", *["crashes"] * self._shared.any_crashes)
+        hidden = ("in_flight", "links", "waited", *(["crashes"] if self._shared.any_crashes else []))
         return self._world(
             *(
                 Opaque(partial(fetch, name)) if name in hidden else fetch(name)

@@ -283,8 +283,10 @@ class ClusterTransitions:
         if is_waiting:
             pass
         elif is_down:
-            causes += [(Cause.RESTART, None)] * (self._model.restarts or "node_restarts" in self._actions)
-            causes += [(Cause.DISK_LOSS, None)] * (LOSE_DISK in self._actions)
+            if self._model.restarts or "node_restarts" in self._actions:
+                causes.append((Cause.RESTART, None))
+            if LOSE_DISK in self._actions:
+                causes.append((Cause.DISK_LOSS, None))
         else:
             due = [
                 timer
@@ -293,8 +295,10 @@ class ClusterTransitions:
             ]
             causes += [(Cause.TIMER, timer) for timer in due if self._may_fire(local, me, timer)]
             causes += [(Cause.REQUEST, command) for command in self._filter_commands(me, node)]
-            causes += [(Cause.CRASH, None)] * (self._model.crashes > 0 or "node_crashes" in self._actions)
-            causes += [(Cause.PROBE, None)] * (self._skips_idle_steps and self.shared.has_history)
+            if self._model.crashes > 0 or "node_crashes" in self._actions:
+                causes.append((Cause.CRASH, None))
+            if self._skips_idle_steps and self.shared.has_history:
+                causes.append((Cause.PROBE, None))
         return [
             self._encode_event(self._events.number(Event(cause, me, me, content)))
             for cause, content in causes
@@ -462,7 +466,9 @@ class ClusterTransitions:
             elif cause is Cause.PROBE:
                 effect = Effect(is_probe=True)
                 idle = self.shared.find_effect(number, number)
-                return [(local, self._number_effect(idle._replace(is_probe=True)))] * (idle != _NOTHING)
+                return (
+                    [(local, self._number_effect(idle._replace(is_probe=True)))] if idle != _NOTHING else []
+                )
             target, outputs = self._find_result(number, event)
             may_skip = self._skips_idle_steps and not is_down and not effect.call
             row = self._finish_step(

@@ -143,7 +143,7 @@ def format_steps(system: System, moves: Sequence[Move]) -> str:
     ]
     if not steps:
         return "This is an initial state."
-    before = [f"(the first {len(steps) - MAX_STEPS:,} steps are omitted)"] * (len(steps) > MAX_STEPS)
+    before = [f"(the first {len(steps) - MAX_STEPS:,} steps are omitted)"] if len(steps) > MAX_STEPS else []
     return "\n".join(["Steps to this state:", *before, *steps[-MAX_STEPS:]])
 
 

@@ -57,7 +57,9 @@ class CalmRun(Courier):
         super().__init__(nodes, random)
         share = random.choice(SHARES)
         self._rates = {name: random.choice(rates) for name, rates in MIXES.items()}
-        self._rates |= {name: random.choice(x) * (random.random() < share) for name, x in FAULTS.items()}
+        for name, rates in FAULTS.items():
+            rate = random.choice(rates)
+            self._rates[name] = rate if random.random() < share else 0
         is_aimed = any(self._rates[name] for name in ("cut", "crash", "release", "late"))
         self._is_plain = not (
             is_aimed or nodes.is_ordered or nodes.is_duplicating

@@ -331,7 +331,7 @@ class ClusterNodes:
     def evaluate(self, function: Callable[..., Any], *arguments: Any, returns: Any = object) -> Any:
         """Call a function of a goal, whose result must be an instance of the class that it `returns`."""
         try:
-            value = function(*[self.instance.model] * takes_model(function), *arguments)
+            value = function(*([self.instance.model] if takes_model(function) else []), *arguments)
             if not isinstance(value, returns):
                 raise TypeError(
                     f"it returns a {type(value).__name__}, and not a {'bool' if returns is bool else 'number'}"
@@ -438,7 +438,7 @@ class ClusterNodes:
 
     def _find(self, packet: Any) -> Sequence[Any]:
         heads = list_heads(self.world, packet.sender, packet.to)
-        return list(heads) if self.is_ordered else [packet] * (packet in heads)
+        return list(heads) if self.is_ordered else ([packet] if packet in heads else [])
 
     def crash(self, node: int, random: Random) -> None:
         """See `Nodes`."""

@@ -126,7 +126,7 @@ class Runs:
         instance = self.instance if is_plain or self._duplicates >= MAX_SETBACKS else self._duplicating
         steps, random = instance.steps, Random(f"{seed} {self._whole_count}")
         has_ending = is_plain and bool(self._goals) and self._excuses < 2
-        styles = [DUEL] if is_suspect and not is_plain else [RATES, DUEL, *[CROWD] * has_ending]
+        styles = [DUEL] if is_suspect and not is_plain else [RATES, DUEL, *([CROWD] if has_ending else [])]
         try:
             return self._play(instance, random, styles, has_ending=has_ending)
         except Violated as violation:

@@ -225,7 +225,7 @@ class _PropertyChecker:
                 f"a lasso that was found for `{claim.name}` does not refute it: {lasso.moves!r}"
             )
         stem, loop_length = lasso.loop, len(lasso.round)
-        steps = f"{stem} step{'s' * (stem != 1)}"
+        steps = f"{stem} step{'s' if stem != 1 else ''}"
         evidence = f"a fair lasso: {steps}, then a loop of {loop_length}"
         if lasso.stops:
             evidence = f"a fair behaviour that stops after {steps}"

@@ -51,7 +51,7 @@ def _explain_unfair(kept: AbstractFairness, e: Evaluation) -> str:
     elif len(enabled) == len(e.lasso.round) > 1:
         where = f"in every state of the loop, {enabled[0]} to {enabled[-1]}"
     else:
-        where = f"in state{'s' * (len(enabled) > 1)} {_format_numbers(enabled)} of the loop"
+        where = f"in state{'s' if len(enabled) > 1 else ''} {_format_numbers(enabled)} of the loop"
     return f"{kept.title}: enabled {where}, taken never"
 
 
@@ -213,7 +213,7 @@ def _explain_assumption(assumption: Assumption, lasso: Lasso) -> KeptAssumption:
     disabled = [position for position in lasso.round if not lasso.enabled[position] & bit]
     is_never_enabled = len(disabled) == len(lasso.round)
     if steps and not (assumption.is_part and is_never_enabled):
-        how = f"taken at step{'s' * (len(steps) > 1)} {_format_numbers(steps)}"
+        how = f"taken at step{'s' if len(steps) > 1 else ''} {_format_numbers(steps)}"
         return KeptAssumption(assumption.title, how, steps, assumption.kind)
     if is_never_enabled:
         how = "not enabled where the behaviour stops" if lasso.stops else "not enabled in the whole loop"

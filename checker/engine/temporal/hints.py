@@ -71,7 +71,8 @@ def candidates(
         step = steps.get(action.name)
         if tabulation is not None and (written := tabulation.find_written(action.name)) is None:
             marks = tuple(letters.mark(each) for _, each in tabulation.list_conditions(action.name))
-            offered += [Candidate(action.name, f"the process `{action.name}`", marks, size)] * bool(marks)
+            if marks:
+                offered.append(Candidate(action.name, f"the process `{action.name}`", marks, size))
         elif step is None and not action.fault:
             offered.append(Candidate(action.name, f"`{action.name}`", (number,), size))
             groups[action.name] = [action if tabulation is None else written or action]

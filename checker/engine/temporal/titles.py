@@ -150,7 +150,7 @@ def formula_title(formula: Formula[Any], *, values: bool = True) -> str:
         case Eventually(operand):
             return f"eventually({of(operand)})"
         case Until(meanwhile, goal, weak):
-            return f"{'weak_' * weak}until({of(meanwhile)}, {of(goal)})"
+            return f"{'weak_' if weak else ''}until({of(meanwhile)}, {of(goal)})"
         case LeadsTo(cause, effect):
             return f"leads_to({of(cause)}, {of(effect)})"
         case Taken():

@@ -127,7 +127,7 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
             continue
         arguments = tuple(next(iter(p.type.members()), None) for p in action.parameters)
         first, *details = explain_disabled(declaration, action, state, arguments)
-        step = f"  {'for instance ' * bool(arguments)}{format_call(action, arguments)}: "
+        step = f"  {'for instance ' if arguments else ''}{format_call(action, arguments)}: "
         is_ours = isinstance(declaration.model, Cluster) and action.name in list_environment_methods(
             type(declaration.model)
         )
@@ -224,8 +224,8 @@ def _summarise(reason: Reason) -> str:
         if name.replace('"', "'") != shown and not any(each.fullmatch(name) for each in derived)
     ]
     listed = pairs[: max(2, sum(end <= MAX_VALUE for end in accumulate(map(len, pairs))))]
-    summary = f"{_shorten(text)} is {str(value).lower()}" + f" ({reason.note})" * bool(reason.note)
-    return summary + f":\n{', '.join(listed)}" * bool(listed) + ", …" * (listed != pairs)
+    summary = f"{_shorten(text)} is {str(value).lower()}" + (f" ({reason.note})" if reason.note else "")
+    return summary + (f":\n{', '.join(listed)}" if listed else "") + (", …" if listed != pairs else "")
 
 
 def _abbreviate(code: str) -> str:

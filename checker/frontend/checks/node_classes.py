@@ -45,7 +45,7 @@ def check_node_classes(model: type[Any]) -> None:
     """Raise SpecError for the mistakes in the node classes of a model, if it has any."""
     codes = [part.code for part in parts_of(model)]
     handled = tuple(cls for code in codes for cls in handled_types(code, "message"))
-    errors = [*_check_model(model, codes), *find_mistakes(codes, handled, (model, *codes) * bool(codes))]
+    errors = [*_check_model(model, codes), *find_mistakes(codes, handled, (model, *codes) if codes else ())]
     Errors(list({error.problem: error for error in errors}.values())).raise_all()
 
 

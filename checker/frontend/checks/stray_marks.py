@@ -214,4 +214,4 @@ _WHY = "Actions and properties are looked up on the model only, so this one woul
 def _header(kind: str, name: str) -> str:
     """Format the decorator and `def` line of a method with the given role."""
     parameters = "self" if kind in ("initial", "temporal", "fairness") else "self, s: State"
-    return f"@{kind} {'async ' * (kind == 'process')}def {name}({parameters})"
+    return f"@{kind} {'async ' if kind == 'process' else ''}def {name}({parameters})"

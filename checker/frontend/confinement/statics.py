@@ -564,7 +564,7 @@ class Statics:
             attributes = vars(function)
             self._add_dict(f"an attribute of {name}", is_users and owner is Owner.USER, attributes)
             for key, item in attributes.items():
-                self._follow([item] * ("quorate" not in key), name, is_users and key != "statistics")
+                self._follow([item] if "quorate" not in key else [], name, is_users and key != "statistics")
         defaults = function.__defaults__ or ()
         if any(self._replace(item) is not item for item in defaults):
             write = functools.partial(cells.set_defaults, function)

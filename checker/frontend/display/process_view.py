@@ -163,7 +163,7 @@ class ProcessView:
             if step.outcome is Outcome.CRASH and not step.process.restart and state.crashes_so_far
         }
         return [
-            f"{name} {self.status(frame)}{' or crashed' * (type(frame) in may_have_crashed)}"
+            f"{name} {self.status(frame)}{' or crashed' if type(frame) in may_have_crashed else ''}"
             f"{format_locals(self.locals_of(frame))}"
             for name, frame in frames
         ]
@@ -217,7 +217,7 @@ class ProcessView:
         step = self.steps[action]
         parts = [FAULTS.get(step.outcome, ""), *(details_of(step, arguments) if arguments else ())]
         if step.start is not None:
-            reply = "the reply to " * (step.start.kind == "reply")
+            reply = "the reply to " if step.start.kind == "reply" else ""
             parts.insert(
                 0, "starts" if step.start.kind == "start" else reply + quote(locate_await(step.start))
             )

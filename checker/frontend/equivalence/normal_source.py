@@ -564,7 +564,7 @@ def _assign_result(block: Block, result: str, *, in_loop: bool = False) -> Block
         return block if in_loop or _jumps(block) or _is_endless(block) else block + assign(_NONE)
     node, rest = rebuild(block[index]), block[index + 1 :]
     if isinstance(node, ast.Return):
-        return [*block[:index], *assign(node.value or _NONE), *[ast.Break()] * in_loop]
+        return [*block[:index], *assign(node.value or _NONE), *([ast.Break()] if in_loop else [])]
     is_loop = isinstance(node, LOOPS)
     if is_loop and not in_loop and not any(_list_jumps(node.body, ast.Break)):
         node.orelse, rest = node.orelse + rest, []

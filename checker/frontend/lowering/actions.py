@@ -54,7 +54,7 @@ class Module:
 
     def name(self, name: str) -> str:
         """Return a new name for a method of the model."""
-        prefix = "_" * name.startswith("_")
+        prefix = "_" if name.startswith("_") else ""
         name = unique(name, {taken.lstrip("_") for taken in self.taken})
         self.taken.add(name)
         return prefix + name
@@ -87,7 +87,7 @@ class ProcessWriter:
         reachable = [analysis.operations[index] for index in analysis.graph.reachable]
         self.failures = sorted({op.failure for op in reachable if isinstance(op, End) and op.failure})
         # An await of a method called `done` or `failed` must not share the frame of a process that has ended.
-        module.taken |= {f"{name}_done", *[f"{name}_failed"] * bool(self.failures)}
+        module.taken |= {f"{name}_done", *([f"{name}_failed"] if self.failures else [])}
         self.names: dict[Point, str] = {}
         for point in (*analysis.points, *analysis.folded):
             self.names[point] = module.name(f"{name}_{point.name}")

@@ -203,11 +203,11 @@ class _Assembly:
             )
             parameters = parameters[takes_state:]
             listed = "".join(f", {self._parameter(parameter, hints)}" for parameter in parameters)
-            call = f"super().{name}({', '.join(['s'] * takes_state + [parameter.name for parameter in parameters])})"
+            call = f"super().{name}({', '.join((['s'] if takes_state else []) + [parameter.name for parameter in parameters])})"
             if takes_state and not source.returns_value(function):
                 header, code = f"{name}(self, s: {state}{listed}) -> None", f"{call}\n{assignments}"
             else:
-                header = f"{name}(self{f', s: {state}' * takes_state}{listed}) -> {state} | None"
+                header = f"{name}(self{f', s: {state}' if takes_state else ''}{listed}) -> {state} | None"
                 keywords = ", ".join(f"{field}={value}" for field, value in values.items())
                 code = f"s = {call}\nif s is None:\n    return None\nreturn {self.code(extend)}(s, {state}, {keywords})"
             self.module.method(header, lines(code, at), at, mark)
@@ -252,7 +252,7 @@ class _Assembly:
             has_deadline = any(step.outcome[0] is Outcome.EXPIRES for step in self.module.actions.values())
             budgets = self.faults & ({"crashes"} if has_deadline else {"crashes", "timeouts"})
             test = " and ".join([*(f"s.{name}_so_far == 0" for name in sorted(budgets)), f"self.{ended}(s)"])
-            doc = f"All processes can end{' without a fault' * bool(budgets)}."
+            doc = f"All processes can end{' without a fault' if budgets else ''}."
             self.end_guard = self.module.name("processes_end")
             add(sometimes, self.end_guard, doc, test, self.at)
 
@@ -378,7 +378,9 @@ def _tidy(line: str) -> str:
     if not code or code.startswith(("@", "def ", "class ", "else", "try", "except", '"""')):
         return line.rstrip()
     prefix = "el" if code.startswith("elif ") else ""
-    tidied = ast.unparse(ast.parse(code.removeprefix(prefix) + " pass" * code.endswith(":"))).split("\n")[0]
+    tidied = ast.unparse(
+        ast.parse(code.removeprefix(prefix) + (" pass" if code.endswith(":") else ""))
+    ).split("\n")[0]
     return line[: len(line) - len(line.lstrip())] + prefix + (tidied if code[0] not in "'\"" else code)
 
 

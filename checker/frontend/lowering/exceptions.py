@@ -74,7 +74,8 @@ def _read_by(node: ast.AST, lost: set[str]) -> Iterator[ast.expr]:
         case ast.Attribute(owner, name, ast.Load()) if name in lost:
             yield owner
         case ast.Call(ast.Name("getattr" | "hasattr"), [owner, ast.Constant(name), *_]):
-            yield from [owner] * (name in lost)
+            if name in lost:
+                yield (owner)
         case ast.Call(ast.Name("format" | "getattr" | "hasattr" | "repr" | "str" | "vars"), [owner, *_]):
             yield owner
         case ast.FormattedValue(owner) | ast.BinOp(ast.Constant(str()), ast.Mod(), owner):

@@ -79,7 +79,7 @@ def _is_named(position: Position) -> str:
 
 
 def _unknown_await(method: str, positions: Iterable[Position]) -> str:
-    forms = [f'{"who, " * bool(position.process.identity)}"{position.name}"' for position in positions]
+    forms = [f'who, "{each.name}"' if each.process.identity else f'"{each.name}"' for each in positions]
     message = f"`{method}` knows no such await; it takes one of: {'; '.join(forms) or 'none'}"
     return f"    raise ValueError({message!r})"
 

@@ -259,7 +259,7 @@ class LoweredStep:
             tests, bodies = [f"not ({tests[0]})", ""], bodies[::-1]
         for number, (test, body) in enumerate(zip(tests, bodies, strict=True)):
             if test or body:
-                yield Line(f"{'el' * bool(number)}if {test}:" if test else "else:", at)
+                yield Line(f"{'el' if number else ''}if {test}:" if test else "else:", at)
                 yield from indent(body or [Line("pass", at)])
         return join
 

@@ -377,7 +377,7 @@ class _Checks:
                 and not self._is_fixed(node)
                 and self._can_evaluate(node)
             ):
-                header = f"if {'not ' * (cls is str)}isinstance({{}}, str)"
+                header = f"if {'not ' if cls is str else ''}isinstance({{}}, str)"
                 yield from self._under(header, node, ["raise TypeError('only one operand is a string')"])
 
     def _positive(self, node: ast.expr) -> Iterator[str]:

@@ -234,7 +234,9 @@ def _derive_class(cls: type[Any], precision: Precision, removed: frozenset[str])
         if role.kind == "always" and len(signature(function).parameters) == 3 and name not in removed:
             members[name + STUTTERING] = _when_stuttering(function)
     # `RecordingCluster` comes last, because the unrestricted requests must be recorded too.
-    layers = dict.fromkeys([network, SentNetwork, *[RecordingCluster] * issubclass(cls, RecordingCluster)])
+    layers = dict.fromkeys(
+        [network, SentNetwork, *([RecordingCluster] if issubclass(cls, RecordingCluster) else [])]
+    )
     bases = (cls, *(layer[tuple(arguments.values())] for layer in layers))
     derived = types.new_class(cls.__name__, bases, exec_body=lambda namespace: namespace.update(members))
     return cast("type[AnyCluster]", records.frozen(slots=False)(derived))
@@ -361,8 +363,10 @@ def _compile(derived: Declaration) -> tuple[Program | None, dict[str, str]]:
         names = [method.name for method in compiler.refused if not isinstance(method, Action)]
         steps = {method.name for method in compiler.refused} - set(names)
         if not names and "timer_fires" in {name.removeprefix("unrestricted_") for name in steps}:
-            names = ["may_fire"] * (
-                cast(Any, type(derived.model)).may_fire not in (always_may_fire, Cluster.may_fire)
+            names = (
+                ["may_fire"]
+                if cast(Any, type(derived.model)).may_fire not in (always_may_fire, Cluster.may_fire)
+                else []
             )
         names = names or [name for name in _ACTIONS if name in steps and _is_overridden(cls, name)]
         if not names:
@@ -387,7 +391,7 @@ def _growing_fields(model: AnyCluster) -> frozenset[str]:
 
 def _unknown_uses(model: AnyCluster) -> frozenset[str]:
     """Return the uses whose abstract value says nothing about the real one."""
-    return frozenset({OPAQUE, "self.max_in_flight", *["links"] * model.fifo})
+    return frozenset({OPAQUE, "self.max_in_flight", *(["links"] if model.fifo else [])})
 
 
 def _uses_in_steps(derived: Declaration, program: Program) -> Iterator[tuple[str, str]]:

@@ -125,7 +125,9 @@ class Uses:
         )
         enumerates = isinstance(node, nodes.Every | nodes.Fill | nodes.MapComprehension)
         bounds = [getattr(part, "text", "") for part in all_parts(node.type)] if enumerates else []
-        return [OPAQUE] * is_opaque + [f"self.{name}" for text in bounds for name in identifiers_in(text)]
+        return ([OPAQUE] if is_opaque else []) + [
+            f"self.{name}" for text in bounds for name in identifiers_in(text)
+        ]
 
     def _is_state(self, type_: object) -> bool:
         return isinstance(type_, RecordType) and type_.cls is self._program.state.cls

@@ -387,7 +387,7 @@ class _ClusterProver:
 
     def _describe_assumptions(self, abstraction: Abstraction) -> str:
         """Describe the steps that an abstraction has and the cluster lacks."""
-        extras = ["messages may be reordered"] * self._model.fifo
+        extras = ["messages may be reordered"] if self._model.fifo else []
         if abstraction.precision.consumes:
             extras.append("a message that is in flight twice may arrive any number of times")
         else:
@@ -455,7 +455,7 @@ class _ClusterProver:
         names += [name for name in unconfirmed if name not in names]
         options = evolve(request.search, temporal=False)
         searched = search_in_session(
-            self._model, names + [DEADLOCK] * request.deadlock, options, self._session
+            self._model, names + ([DEADLOCK] if request.deadlock else []), options, self._session
         )
         decided |= {prop.name: prop for prop in (() if searched is None else searched.properties)}
         decided |= {name: prop for name, prop in unconfirmed.items() if decided.get(name)}

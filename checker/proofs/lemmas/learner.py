@@ -162,7 +162,7 @@ class Learner:
         """Rank a cube. Two voters are suspect, because among three they are a majority."""
         points, sorts = separator.table.points_of(cube), dict(self.instance.quorums)
         has_two_voters = sum(domain in sorts for domain, _ in points) > 1
-        return sum(2 * separator.weights[atom] for atom in cube) + len(points) + 3 * has_two_voters
+        return sum(2 * separator.weights[atom] for atom in cube) + len(points) + (3 if has_two_voters else 0)
 
     def _generalise(self, separator: Separator, cube: Cube) -> Lemma:
         """Turn the values in a cube into variables, and keep only the relations that the samples demand."""

@@ -62,7 +62,7 @@ class Namer:
                     else self._join(parts, "and" if holds else "or", holds)
                 )
             case Term("is", (value,), tag) if tag in (NONE_TAG, Absent.__name__):
-                return "no_" * holds + describe(value)
+                return ("no_" if holds else "") + describe(value)
             case Term("==", (left, Term("take", (right, _)))):
                 return f"{describe(left)}_{prefix}prefix_of_{describe(right)}"
             case Term("==", (_, Term("literal", _, text))) if not text.lstrip("-").isdigit():
@@ -83,11 +83,11 @@ class Namer:
                 ]
                 values = [part.parts[1].label for part in conjuncts(body) if part.operator == "=="]
                 classes += [value.rpartition(".")[2] for value in values if '"' in value or "." in value]
-                return "no_" * (not holds) + (classes[0] if classes else describe(collection))
+                return ("no_" if not holds else "") + (classes[0] if classes else describe(collection))
             case Term("all", (_, body)):
                 return f"{'all' if holds else 'some'}_{describe(body, holds)}"
             case Term("quorum" | "sum" | "total" | "count" | "len" as operator, parts):
-                return f"{'no_' * (not holds)}{operator}_{describe(parts[-1])}"
+                return f"{'no_' if not holds else ''}{operator}_{describe(parts[-1])}"
             case Term("variable"):
                 return "it" if term.domain == INTEGERS else term.domain.removeprefix("max_").partition(" ")[0]
             case Term("+", parts):

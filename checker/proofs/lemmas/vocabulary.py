@@ -129,12 +129,13 @@ class Vocabulary:
             # Two quorum sizes that are equal here may differ in other instances.
             domains += tuple(each.label for each in subterms(template.formula) if each.operator == "quorum")
             true, false = (domains, lits), (domains, tuple(-lit for lit in lits))
-            if_true, if_false = template.if_true * (true not in seen), template.if_false * (false not in seen)
+            if_true = 0 if true in seen else template.if_true
+            if_false = 0 if false in seen else template.if_false
             if template.formula in exempt:
                 # Its meaning may differ at other sizes.
                 if_true, if_false = template.if_true, template.if_false
             if (if_true or if_false) and set(lits) not in ({TRUE}, {FALSE}):
-                seen.update([true] * bool(if_true) + [false] * bool(if_false))
+                seen.update(([true] if if_true else []) + ([false] if if_false else []))
                 selected.append(evolve(template, if_true=if_true, if_false=if_false))
                 room -= len(lits)
         return selected

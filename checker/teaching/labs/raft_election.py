@@ -53,7 +53,7 @@ class _Server(SolutionNode):
         self._has_led = False
         super().timeout(timer)
         if timer == "heartbeat":
-            rounds = min(STABLE_ROUNDS, self.state.rounds + 1) * self._has_led
+            rounds = min(STABLE_ROUNDS, self.state.rounds + 1) if self._has_led else 0
             self.state = self.state._replace(rounds=rounds, followers=frozenset())
 
     def receive(self, sender: int, message: Any) -> None:
@@ -108,7 +108,7 @@ class _Server(SolutionNode):
         """A node that asks for votes or leads has voted for itself."""
         term, earlier = self.state.term, self.state.vote
         if earlier not in (None, candidate):
-            own = " (a candidate or leader has voted for itself)" * (self.me in (earlier, candidate))
+            own = " (a candidate or leader has voted for itself)" if self.me in (earlier, candidate) else ""
             self.fail(
                 "one_vote_per_term",
                 f"s{self.me} votes for both s{earlier} and s{candidate} in term {term}{own}",

@@ -115,19 +115,22 @@ def find_narrowed_parts(
     `new` is None if a parameter or a field is gone. Members of an enumeration are counted, since they may be renamed.
     """
     if new is None:
-        yield from [path] * (is_guessed(old) or old.count() > 1)
+        if is_guessed(old) or old.count() > 1:
+            yield (path)
         return
     before, after = ({_name_option(each): each for each in options_of(type_)} for type_ in (old, new))
     for name, match in pair_by_name(before, after).items():
         option, kept = before[name], match and match[1]
         if kept is None or type(kept) is not type(option):
-            yield from [path] * (kept is None or not _has_as_many(kept, option))
+            if kept is None or not _has_as_many(kept, option):
+                yield (path)
         elif isinstance(option, RecordType) and isinstance(kept, RecordType):
             for field, part in pair_by_name(dict(option.fields), dict(kept.fields)).items():
                 where = (*path, kept.cls.__name__, part[0] if part else field)
                 yield from find_narrowed_parts(dict(option.fields)[field], part and part[1], where)
         elif isinstance(option, EnumType):
-            yield from [path] * (not _has_as_many(kept, option))
+            if not _has_as_many(kept, option):
+                yield (path)
         else:
             limits = dict(_bounds(option, ()))
             yield from (

@@ -54,7 +54,7 @@ def find_lost_recovery(
     for is_answer in (False, True):
         # The simulator would add requests, and a later one often repairs what an earlier one has lost.
         simulate = partial(
-            searching.simulation, fixed=[*list_sizes(new.model), *["requests"] * (not is_answer)]
+            searching.simulation, fixed=[*list_sizes(new.model), *(["requests"] if not is_answer else [])]
         )
         goals = {
             x: goal for x, goal in after.items() if x in before and (goal.kind == "answers") is is_answer

@@ -162,9 +162,10 @@ def _convert_itf(data: dict[str, Any]) -> dict[str, Any]:
             raise _no_trace_error(f"`states[{index}]` or its `#meta` is not an object")
     steps = [_itf_step(index, state) for index, state in enumerate(states)]
     loop = _parse_loop(data, len(steps))
-    if loop is not None and all(step["action"] is None for step in steps):
-        # Other tools may or may not repeat the loop's first state at the end.
-        steps += [steps[loop]] * (steps[-1]["state"] != steps[loop]["state"])
+    is_foreign = all(step["action"] is None for step in steps)
+    # Other tools may or may not repeat the loop's first state at the end.
+    if loop is not None and is_foreign and steps[-1]["state"] != steps[loop]["state"]:
+        steps.append(steps[loop])
     match = _DESCRIPTION.fullmatch(str(meta.get("description", "")))
     return {
         "spec": meta.get("source", ""),

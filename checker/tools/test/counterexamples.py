@@ -65,7 +65,7 @@ def build_trace(player: Player) -> Trace:
             steps.append(Step(None, (), state, lanes=summaries))
             continue
         action, event = name_action(player.taken[number - 1]).value, events[number - 1]
-        arguments = (("node", event.at), *[("sender", event.sender)] * (event.sender is not None))
+        arguments = (("node", event.at), *([("sender", event.sender)] if event.sender is not None else []))
         types: tuple[FiniteType, ...] = (*[node_type] * len(arguments), text_type)
         event = evolve(event, at=lanes[event.at], sender=lanes.get(event.sender))
         steps.append(Step(action, (*arguments, ("event", text(event.label))), state, event, types, summaries))
@@ -98,7 +98,7 @@ def _draw_events(
             # This follows the message directly, since the rest of the label may be about other messages.
             message = model.label(arguments["packet"].message) or ""
             label = f"{message} (sent in step {sent}){label.removeprefix(message)}"
-        parts = [label, *["a copy stays in flight"] * is_copy]
+        parts = [label, *(["a copy stays in flight"] if is_copy else [])]
         if isinstance(move, Move):
             # The order of writes and syncs matters only if a crash can come between them.
             is_split = not states[move.row.target].started
@@ -106,10 +106,17 @@ def _draw_events(
                 () if is_split or len(states[move.row.target].disk.list_restarts()) > 1 else (Write, Sync)
             )
             parts += [format_output(output) for output in move.row.outputs if not isinstance(output, hidden)]
-            parts += ["has not synced yet"] * is_split
+            if is_split:
+                parts.append("has not synced yet")
         is_first = player.stall is not None and number == player.stall.healed + 1 > 1
         events.append(
-            Event(lane, "no more faults: " * is_first + "; ".join(parts), sender, sent, names_origin=True)
+            Event(
+                lane,
+                ("no more faults: " if is_first else "") + "; ".join(parts),
+                sender,
+                sent,
+                names_origin=True,
+            )
         )
     return events
 

@@ -54,7 +54,7 @@ def describe_omissions(runner: Runner, checked: Sequence[Property]) -> list[str]
         ("requests made", map(name_type, operations), map(name_type, offered_operations)),
     )
     lines = [
-        f"properties not checked: {', '.join(properties)}" * bool(properties),
+        f"properties not checked: {', '.join(properties)}" if properties else "",
         f"faults not injected: {', '.join(fault for fault, is_omitted in faults.items() if is_omitted)}",
         "; ".join(_describe_inputs(*each) for each in inputs)
         + ". Code that needs any other input did not run",
@@ -74,11 +74,11 @@ def describe_omissions(runner: Runner, checked: Sequence[Property]) -> list[str]
 def _describe_inputs(title: str, used: Iterable[str], offered: Iterable[str]) -> str:
     used = set(used)
     unused = set(offered) - used
-    return f"{title}: {_list_names(used) or 'none'}" + f" (never: {_list_names(unused)})" * bool(unused)
+    return f"{title}: {_list_names(used) or 'none'}" + (f" (never: {_list_names(unused)})" if unused else "")
 
 
 def _list_names(names: set[str]) -> str:
-    return ", ".join(sorted(names)[:MAX_LISTED]) + ", ..." * (len(names) > MAX_LISTED)
+    return ", ".join(sorted(names)[:MAX_LISTED]) + (", ..." if len(names) > MAX_LISTED else "")
 
 
 def _describe_progress(runner: Runner, checked: Sequence[Property]) -> list[str]:

@@ -74,7 +74,7 @@ def _compare(*runs: tuple[str, Run]) -> tuple[str, ...]:
         start = max(0, shared - MAX_RESULT_LENGTH // 2)
     return tuple(
         f"{title}: {'; '.join(['boot', *map(_format_with_sender, events)])} => "
-        f"{part} {'...' * (start > 0)}{text[start : start + MAX_RESULT_LENGTH]}"
+        f"{part} {'...' if start > 0 else ''}{text[start : start + MAX_RESULT_LENGTH]}"
         for (title, (events, _)), text in zip(runs, texts, strict=True)
     )
 

@@ -61,7 +61,7 @@ def format_event(event: Event, format_message: Callable[[Any], str] = format_fie
         case Request(id, operation):
             return f"request {id}: {operation}"
         case Restart(_, lost):
-            return "restarts" + f", without unsynced writes to {', '.join(lost)}" * bool(lost)
+            return "restarts" + (f", without unsynced writes to {', '.join(lost)}" if lost else "")
 
 
 def format_output(output: Output) -> str:

@@ -137,7 +137,7 @@ class Player:
         """Deliver a message that is in flight."""
         index = self.in_flight.index(sent)
         delivered = sent._replace(delivery=len(self.taken))
-        self.in_flight[index : index + 1] = [delivered] * copy
+        self.in_flight[index : index + 1] = [delivered] if copy else []
         if not self._step(sent.to, sent.number, lost, copy=copy):
             self.in_flight[index : index + copy] = [sent]
             return False

@@ -437,7 +437,7 @@ def call_method(prop: Property, arguments: tuple[Any, ...]) -> Any:
             f"the property `{prop.name}` raised {error!r} at {frame.filename}:{frame.lineno}",
             why=f"It was given {', '.join(map(repr, arguments)):.400}.",
             instead="Return True or False for every view."
-            + " A node that is cut off has None." * prop.is_goal,
+            + (" A node that is cut off has None." if prop.is_goal else ""),
         ) from error
 
 

@@ -244,13 +244,13 @@ class RaftViews(Views):
         """Return the role, the term, the log with ticks on committed entries, and any further keys."""
         first = len(_read_compacted(view))
         log = tuple(
-            f"{format_data(command)} t{term}{'✓' * (index < view['commit'])}"
+            f"{format_data(command)} t{term}{'✓' if index < view['commit'] else ''}"
             for index, (term, command) in enumerate(view["log"], first)
         )
         others = format_fields({key: x for key, x in view.items() if key not in (*_KEYS, "compacted")})
         return (
             f"{view['role']} t{view['term']}",
-            (f"…{first}",) * bool(first) + log,
+            ((f"…{first}",) if first else ()) + log,
             *filter(None, [others]),
         )
 

@@ -136,7 +136,8 @@ def build_replay_result(player: Player, obstacle: str | None, seconds: float, go
     """
     evidence = Evidence.UNKNOWN if obstacle else Evidence.WITHIN_BOUNDS
     grounds = obstacle or f"no violation in the {counted(len(player.taken), 'step')} of the saved trace"
-    grounds += ", and progress after it" * (goal is not None and not obstacle)
+    if goal is not None and not obstacle:
+        grounds += ", and progress after it"
     hints = ("that is common after a fix; search again, without --replay",) if obstacle else ()
     properties = [
         evolve(_build_property(prop, evidence, grounds), hints=hints)
@@ -158,7 +159,7 @@ def _build_result(
     manifest = system.manifest
     levels = {prop.verdict.evidence for prop in properties}
     order = (Evidence.VIOLATED, Evidence.UNKNOWN, Evidence.SAMPLED, Evidence.WITHIN_BOUNDS)
-    network = manifest.network + ", duplicating" * manifest.duplicating
+    network = manifest.network + (", duplicating" if manifest.duplicating else "")
     setting = f"network: {network}; faked: {', '.join(manifest.fakes) or 'nothing declared'}; {system.names[0]} is node 0"
     notes = [
         *notes,

@@ -120,7 +120,9 @@ class _Attempt(ABC):
             status = Status.VIOLATED
         counts = self._counters.states, self._counters.generated, self._counters.depth, self._runs
         rows = self._system.table.size - self._rows_before
-        bounds = evolve(self._stage.bounds, changes=self._stage.bounds.changes * self._system.has_changes)
+        bounds = evolve(
+            self._stage.bounds, changes=self._stage.bounds.changes if self._system.has_changes else 0
+        )
         result = StageResult(evolve(self._stage, bounds=bounds), status, *counts, rows, self._activity)
         return result, self._violation
 

@@ -194,7 +194,7 @@ class UnboundedTables(_Tables):
         is_guarded = is_bounded or (isinstance(node_event, Timeout) and self._monitor.may_fire is not None)
         key = (effect.observation, offer, node_event) if is_bounded else (effect.observation, None, None)
         sends = sorted(set(self._encode_sends(node, effect.sends)))
-        outcome = (effect.row.target, self._effects.number(key) << 2 | GUARDED * is_guarded, *sends)
+        outcome = (effect.row.target, self._effects.number(key) << 2 | (GUARDED if is_guarded else 0), *sends)
         return [] if outcome == (local, 0) else [outcome]
 
     def apply(self, shared: Shared, effect: int) -> tuple[Place, Shared]:

@@ -148,7 +148,7 @@ def build_system(
             raise CallError(
                 "adapter/raised",
                 f"{format_node(state.node)} fails to boot: {raised.error}",
-                notes=[raised.stack] * bool(raised.stack),
+                notes=[raised.stack] if raised.stack else [],
                 instead="Fix the adapter or its options. Only an exception in the handler of an event is a finding.",
             )
     return System(

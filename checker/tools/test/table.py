@@ -142,7 +142,7 @@ class Table:
         source = row.target if is_boot else local if state.interrupted is None else state.interrupted
         before = state.disk if isinstance(event, Start) else state.disk.receive(event)
         is_tcp = self.implementation.manifest.network is Network.TCP
-        for index, disk in reversed(list_crash_points(before, row.outputs, len(row.sends) * is_tcp)):
+        for index, disk in reversed(list_crash_points(before, row.outputs, len(row.sends) if is_tcp else 0)):
             sync = row.outputs[index]
             assert isinstance(sync, Sync)
             rest = Row(row.target, row.sends[sync.sent :], row.outputs[index:])

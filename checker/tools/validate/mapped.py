@@ -114,7 +114,7 @@ def _format_ignored(log: Log, others: Sequence[tuple[int, str]]) -> str:
     """Format a note on the lines of a log that the mapping ignores."""
     number, text = min(others)
     return (
-        f"left out: {len(others):,} line{'s' * (len(others) != 1)} of {log.file} that the mapping does not recognise; "
+        f"left out: {len(others):,} line{'s' if len(others) != 1 else ''} of {log.file} that the mapping does not recognise; "
         f"the first is line {number}: {' '.join(text.split())[:60]}"
     )
 

@@ -60,7 +60,7 @@ def describe_ignored(logs: Sequence[Log]) -> Iterator[str]:
 
 
 def _format_line_count(count: int) -> str:
-    return f"{count:,} line{'s' * (count != 1)}"
+    return f"{count:,} line{'s' if count != 1 else ''}"
 
 
 def _format_first_line(number: int, text: str) -> str:

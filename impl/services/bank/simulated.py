@@ -80,7 +80,7 @@ class Customer(User):
 def audit(balances: Mapping[str, int], time: float) -> list[Event]:
     """Return the history events of a read of all accounts."""
     reported = {
-        account: balance + INITIAL_CASH * account.startswith(f"{CASH}@")
+        account: balance + (INITIAL_CASH if account.startswith(f"{CASH}@") else 0)
         for account, balance in balances.items()
     }
     event = {"process": AUDITOR, "time": time, "f": "read"}

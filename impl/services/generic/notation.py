@@ -39,7 +39,7 @@ def format_value(value: Any) -> str:
         items = sorted(value.elements() if isinstance(value, Bag) else value, key=order)
         return f"{{{', '.join(map(format_value, items))}}}"
     if isinstance(value, tuple):
-        return f"({', '.join(map(format_value, value))}{',' * (len(value) == 1)})"
+        return f"({', '.join(map(format_value, value))}{',' if len(value) == 1 else ''})"
     return repr(value)
 
 

@@ -140,7 +140,7 @@ class Types:
         for member, node in self.nodes.items():
             booted = self.protocol.boot(member)
             for name, is_durable in durability(type(booted)).items():
-                owner = f"{type(booted).__name__}." * (len(members(self.state)) > 1)
+                owner = f"{type(booted).__name__}." if len(members(self.state)) > 1 else ""
                 stored[f"the durability of `{owner}{name}`"] = "Durable" if is_durable else "Volatile"
                 if is_durable:  # a field is not stored until it differs from this value
                     data = self.codec.plain(getattr(booted, name), self.fields(self.state_of(member))[name])

@@ -390,7 +390,8 @@ class Process(Guest):
         is_statistic = f"{frame.f_globals.get('__name__')}.".startswith(_STATISTICS)
         if owner_of(frame.f_code.co_filename) is Owner.USER or (is_wall and not is_statistic):
             return self.tick(name, is_wall=is_wall)
-        self._seconds += MICROSECOND * (not is_plumbing(frame))
+        if not is_plumbing(frame):
+            self._seconds += MICROSECOND
         return self._seconds
 
     def tick(self, name: str, *, is_wall: bool) -> float:

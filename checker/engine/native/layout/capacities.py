@@ -86,7 +86,9 @@ class Capacities:
             if evaluator is not None and _is_computed_constant(node):
                 with suppress(Stuck):
                     size = len(evaluator.value(node, {}))
-                    self._record_limit(self._literal_sizes, node.type, size * (size <= MAX_CONSTANT_CAPACITY))
+                    self._record_limit(
+                        self._literal_sizes, node.type, size if size <= MAX_CONSTANT_CAPACITY else 0
+                    )
 
     def capacity(self, type_: Collection) -> int:
         """Return the number of items that fit in the C struct of a collection type."""

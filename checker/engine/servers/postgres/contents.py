@@ -181,7 +181,7 @@ class Tables:
         worn = {name for name in changed if self._waste[name] >= HALF_PAGE}
         cascaded = {other for name in worn for other in networkx.descendants(self._references, name)}
         worn |= cascaded.intersection(self.names)
-        sql = [f"TRUNCATE {', '.join(f'ONLY {name}' for name in worn)} CASCADE"] * bool(worn)
+        sql = [f"TRUNCATE {', '.join(f'ONLY {name}' for name in worn)} CASCADE"] if worn else []
         sql += [f"DELETE FROM ONLY {name}" for name in changed - worn]
         for name in changed | worn:
             columns = self._columns[name]

@@ -231,7 +231,7 @@ class Database:
 
     def _continue(self, backend: Backend, *, is_cancelled: bool) -> None:
         with suppress(ProcessLookupError):
-            for number in [signal.SIGINT] * is_cancelled + [signal.SIGCONT]:
+            for number in ([signal.SIGINT] if is_cancelled else []) + [signal.SIGCONT]:
                 os.kill(backend.pid, number)
 
     # -- steps --
@@ -417,7 +417,8 @@ class Database:
             after = after._replace(before_wait=version if is_paused or statement.verb in _ROW_VERBS else None)
         self._note_writes(event, reply, statement, written, state.contents, after.contents)
         version = self._versions.setdefault(after[:2], len(self.states))
-        self.states += [after] * (version == len(self.states))
+        if version == len(self.states):
+            self.states.append(after)
         # An index finds an updated row at its old position, and a restored one at its new. Every run must see the same.
         self._loaded = version if after.log else None
         return Outcome(reply, version, notices, found)

@@ -128,7 +128,9 @@ class Protocol:
             elif kind == b"B":
                 portal, name, rest = body.split(b"\0", 2)
                 parse(name, is_own=False)
-                unit.append((Packet(kind, portal + b"\0" + name * (parsed != name) + b"\0" + rest), True))
+                unit.append(
+                    (Packet(kind, portal + b"\0" + (name if parsed != name else b"") + b"\0" + rest), True)
+                )
             elif kind in b"DC" and body[:1] == b"S":
                 if kind == b"D":
                     parse(body[1:-1], is_own=False)
@@ -137,7 +139,7 @@ class Protocol:
                 unit.append((Packet(kind, body), True))
             if unit and kind in b"EQSH":
                 # A portal that stayed open would keep its snapshot, and so count as an effect.
-                closes = [(Packet(b"C", b"P\0"), False)] * (kind == b"E" and body[:1] == b"\0")
+                closes = [(Packet(b"C", b"P\0"), False)] if kind == b"E" and body[:1] == b"\0" else []
                 yield [*unit, *closes, (Packet(b"S"), False)]
                 unit, parsed = [], None
             if kind == b"Q":
@@ -260,7 +262,7 @@ class Session(Protocol):
         if is_setting and (statement.sets_session or prelude) and prelude[-1:] != (messages,):
             self._client = self._client._replace(prelude=(*prelude, messages))
         is_held = statement.is_preparation or statement.verb in ENDS  # ROLLBACK TO undoes a SET LOCAL
-        self._held = () if reply[-1:] == IDLE else (*self._held, *[messages] * is_held)
+        self._held = () if reply[-1:] == IDLE else (*self._held, *([messages] if is_held else []))
         self._is_implicit &= statement.verb not in BEGINS | ENDS
         return reply
 
@@ -293,7 +295,7 @@ class Session(Protocol):
             )
         self._is_busy = answer.is_busy
         is_held = not self._is_busy and answer.reply[-1:] == IN_TRANSACTION
-        self._held = (*self._held, *[messages] * statement.is_preparation) if is_held else ()
+        self._held = (*self._held, *([messages] if statement.is_preparation else [])) if is_held else ()
         if not self._is_busy:
             del guest.farewells[self]
         return answer.reply

@@ -153,7 +153,7 @@ def resume(service: Any, client: Client, origin: Origin | None) -> Answer:
     signals = [Signal.RESUME]
     if blockers := busy[client].blockers:
         is_deadlocked = any(networkx.has_path(waits, other, client) for other in blockers)
-        signals = [Signal.DEADLOCK] * is_deadlocked + [*busy[client].timeouts]
+        signals = ([Signal.DEADLOCK] if is_deadlocked else []) + [*busy[client].timeouts]
     return take(service, client, choose(signals), origin)
 
 
