@@ -57,7 +57,7 @@ SOURCE_READERS = {
     "checker.engine.reference": "endless vacuity",
     "checker.engine.symmetry": "known_values order_choices",
     "checker.engine.temporal": "titles",
-    "checker.engine.twin": "comparison",
+    "checker.engine.coroutine_replay": "comparison",
     "checker.engine.why": "explain walker",
     "checker.explorer": "divergence listing",
     "checker.lang": "arithmetic closures loops mentions plain source",
@@ -69,7 +69,7 @@ SOURCE_READERS = {
     "checker.teaching": "answers loop_budget spec_files unread_attributes verification",
     "checker.tools.diff": "assertions conditions coverage discovery fairness fault_model footprint in_place "
     "old_properties raised_limits reached_code renames revision_inputs rewriting "
-    "shared_patches step_code twin_classes upgrades",
+    "shared_patches step_code shared_classes upgrades",
     "checker.tools.mutate": "mutant_schema mutants operators vacuity",
     "impl.services.generic": "notation",
 }

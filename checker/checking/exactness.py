@@ -13,8 +13,8 @@ from attrs import evolve
 
 from checker.checking.missed_lines import are_unreachable
 from checker.checking.task import Explored
+from checker.engine.coroutine_replay.replay import can_replay
 from checker.engine.search.system import OutOfBudget
-from checker.engine.twin.replay import can_replay
 from checker.frontend.cached_properties import find_stale_caches
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import ProcessView, format_place
@@ -33,7 +33,7 @@ from checker.library.discovery import SPECS
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 
 if TYPE_CHECKING:
-    from checker.engine.twin.coverage import Coverage
+    from checker.engine.coroutine_replay.coverage import Coverage
 
 _ADVICE = "Check smaller constants too: a small model is replayed completely."
 
@@ -74,7 +74,7 @@ def reject_approximations(declaration: Declaration, limits: Iterable[Diagnostic]
 
 def is_compared_completely(declaration: Declaration) -> bool:
     """True if every reachable transition of this instance agrees with Python. Raises SpecError if one differs."""
-    from checker.engine.twin.sharing import compare_shared_objects  # few models share objects
+    from checker.engine.coroutine_replay.sharing import compare_shared_objects  # few models share objects
 
     if (lowering := lowering_of(declaration.model)) is None:
         return compare_shared_objects(declaration, lambda: None, tests_identity=False)
@@ -173,7 +173,7 @@ def _check_missed_lines(
 def _replay(
     declaration: Declaration, required: list[str], transitions: int, poll: Callable[[], None]
 ) -> Coverage:
-    from checker.engine.twin.coverage import replay_by_coverage  # most models never need asyncio
+    from checker.engine.coroutine_replay.coverage import replay_by_coverage  # most models never need asyncio
 
     groups = (declaration.initial, declaration.actions, declaration.boundary)
     key = (
@@ -221,7 +221,7 @@ def _check_sharing(
         return  # the adapter has seen every step
     elif not (places := _find_sharing_steps(declaration)):
         return
-    from checker.engine.twin.sharing import compare_shared_objects  # few models share objects
+    from checker.engine.coroutine_replay.sharing import compare_shared_objects  # few models share objects
 
     if not compare_shared_objects(declaration, poll, tests_identity=identity_tests) and places:
         at = places[0]

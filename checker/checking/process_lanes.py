@@ -11,8 +11,8 @@ import attrs
 from attrs import evolve
 
 from checker.checking.step_statements import statement_at
-from checker.engine.twin.records import ReplayedCall, ReplayedStep
-from checker.engine.twin.replay import replay_trace
+from checker.engine.coroutine_replay.records import ReplayedCall, ReplayedStep
+from checker.engine.coroutine_replay.replay import replay_trace
 from checker.frontend.declared import Declaration
 from checker.frontend.display.changes import is_within
 from checker.frontend.display.process_view import (
@@ -25,7 +25,7 @@ from checker.frontend.display.process_view import (
     user_locals,
 )
 from checker.frontend.display.show import call, show
-from checker.frontend.lowering.lowered import Outcome, ProcessStep
+from checker.frontend.lowering.lowered import ProcessStep, Resumption
 from checker.lang.errors import Location
 from checker.lang.plain import field_names, python_class
 from checker.lang.processes import Service
@@ -99,7 +99,7 @@ def _narrate(
     own, service = Lane(instance.name), _service_of(made, services) if made else None
     parts = [_format_call(taken, made, service) if made else _format_wait(taken), FAULTS.get(taken.outcome)]
     label = ", ".join(filter(None, [*parts, *details_of(taken, arguments)]))
-    if service is None or start is None or taken.outcome in (Outcome.LOST, Outcome.EXPIRES):
+    if service is None or start is None or taken.outcome in (Resumption.LOST, Resumption.EXPIRES):
         event = Event(own, label)
     else:
         event = Event(own, label, service) if start.kind == "reply" else Event(service, label, own)
@@ -110,7 +110,7 @@ def _narrate(
         end, shown = replayed.end, user_locals(replayed.end)
         hidden = {local.name for local in end.locals if local not in shown}
         values = tuple(pair for pair in replayed.locals if pair[0] not in hidden)
-    if taken.outcome in (Outcome.LATE, Outcome.DROPPED):
+    if taken.outcome in (Resumption.LATE, Resumption.DROPPED):
         after = ""
     elif start is not None and start.gather is not None and not (replayed and replayed.end):
         after = "the task ends" if replayed else ""
@@ -174,7 +174,7 @@ def _is_statement(at: Location) -> bool:
 
 
 def _format_wait(step: ProcessStep) -> str:
-    if step.start is None or step.outcome is not Outcome.NORMAL:
+    if step.start is None or step.outcome is not Resumption.NORMAL:
         return ""
     if step.start.label:
         return f"leaves `{step.start.label}`"

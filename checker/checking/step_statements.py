@@ -14,7 +14,7 @@ from io import StringIO
 from types import FrameType
 from typing import Any
 
-from checker.engine.twin.values import ATOMS
+from checker.engine.coroutine_replay.values import ATOMS
 from checker.frontend.declared import Declaration
 from checker.frontend.display.changes import changes, is_within
 from checker.frontend.display.process_view import format_place

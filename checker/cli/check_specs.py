@@ -38,7 +38,7 @@ from checker.library.separation import separate_modules
 
 if TYPE_CHECKING:
     from checker.engine.search.budget import Progress
-    from checker.report.checks import Outcome
+    from checker.report.checks import SpecOutcome
     from checker.result.larger import WithLarger
     from checker.result.result import Result
 
@@ -82,7 +82,7 @@ def _list_arguments(spec: str, options: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def _check_all(requests: Sequence[Request], destination: Destination, started: float) -> int:
-    outcomes: list[Outcome] = []
+    outcomes: list[SpecOutcome] = []
     interrupted = False
     for spec, options in requests:
         with separate_modules() as dependencies:
@@ -97,7 +97,7 @@ def _check_all(requests: Sequence[Request], destination: Destination, started: f
 
 def _check_or_report_error(
     spec: str, options: Mapping[str, Any], dependencies: Dependencies, started: float
-) -> tuple[Outcome, bool]:
+) -> tuple[SpecOutcome, bool]:
     """Check one of several specs and print any error. Return the outcome, and whether Ctrl-C was pressed."""
     from checker.report.checks import NotChecked
     from checker.report.errors import render_error
@@ -114,7 +114,7 @@ def _check_or_report_error(
     return checked, interrupted
 
 
-def _skip_spec(spec: str) -> Outcome:
+def _skip_spec(spec: str) -> SpecOutcome:
     from checker.report.checks import NotChecked
 
     return NotChecked(spec, CallError("run/unfinished", "the run was interrupted before this spec"), 3)

@@ -17,7 +17,7 @@ from checker.lang.errors import CallError
 from checker.library.discovery import on_command_line
 
 if TYPE_CHECKING:
-    from checker.report.checks import Checked, CheckReport, Outcome
+    from checker.report.checks import Checked, CheckReport, SpecOutcome
     from checker.result.result import Result
     from checker.result.trace import Trace
 
@@ -58,7 +58,7 @@ class Destination:
         """Write the whole report of one result, and return the exit code."""
         return self.finish([self.add(self.with_exit_code(result, started, arguments))])
 
-    def add(self, outcome: Outcome, *, is_alone: bool = True) -> Outcome:
+    def add(self, outcome: SpecOutcome, *, is_alone: bool = True) -> SpecOutcome:
         """Print the result of one spec immediately, so that a run over several specs reports incrementally."""
         from checker.report.checks import Checked
 
@@ -72,7 +72,7 @@ class Destination:
                 click.echo(f"{escape(outcome.spec)}: {explain_strict_exit(outcome.exit_code)}", err=True)
         return outcome
 
-    def finish(self, outcomes: Sequence[Outcome]) -> int:
+    def finish(self, outcomes: Sequence[SpecOutcome]) -> int:
         """Write the report files and, last of all, the verdict line. Return the exit code."""
         from checker.report.checks import exit_code, headline
 
@@ -92,7 +92,7 @@ class Destination:
     def _prints_text(self) -> bool:
         return self.form == "text" and self.output is None
 
-    def _report(self, outcomes: Sequence[Outcome]) -> CheckReport:
+    def _report(self, outcomes: Sequence[SpecOutcome]) -> CheckReport:
         from checker.report.checks import CheckReport
 
         return CheckReport(tuple(outcomes), self.witnesses, self.verbose)

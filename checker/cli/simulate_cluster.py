@@ -165,7 +165,7 @@ BATCH_SIZE = 50
 """Number of runs in each batch that is given to a worker process."""
 
 
-class Outcome(NamedTuple):
+class RunVerdict(NamedTuple):
     """The result of checking one run."""
 
     violation: str | None = None
@@ -188,7 +188,7 @@ class Target(NamedTuple):
         """Describe a run's violation, or return None."""
         return self.examine(run).violation
 
-    def examine(self, run: Run) -> Outcome:
+    def examine(self, run: Run) -> RunVerdict:
         """Check a run as far as possible."""
         from checker.cli.cluster_specs import format_violation
         from checker.tools.validate.nodes import Unexplained, validate
@@ -196,22 +196,22 @@ class Target(NamedTuple):
         from impl.simulation.services import ServiceSubject
 
         if run.failed is not None:
-            return Outcome(run.failed)
+            return RunVerdict(run.failed)
         result = validate(self.protocol, run.notes.logs)
         if isinstance(result, Unexplained):
-            return Outcome(result.why)
+            return RunVerdict(result.why)
         if isinstance(self.subject, ServiceSubject):
             problem, code = check_client_history(run.history, self.consistency, strict=True)
             if code == 1:
-                return Outcome(problem)
+                return RunVerdict(problem)
             if not run.finished:
-                return Outcome(gap=UNFINISHED)
-            return Outcome(gap=(UNDECIDED if problem else UNANSWERED) if code else None)
+                return RunVerdict(gap=UNFINISHED)
+            return RunVerdict(gap=(UNDECIDED if problem else UNANSWERED) if code else None)
         idle = IDLE if run.notes.is_idle() else None
         if not self.invariants:
-            return Outcome(gap=idle)
+            return RunVerdict(gap=idle)
         if self.model is None:
-            return Outcome(gap=UNSEEDED)
+            return RunVerdict(gap=UNSEEDED)
         faults = run.schedule.faults
         model = with_faults(
             self.model,
@@ -221,7 +221,7 @@ class Target(NamedTuple):
         )
         check = check_invariants(model, result.order, world=self.first_world)
         gap = Gap(check.stopped, USE_THE_MODEL) if check.stopped else idle
-        return Outcome(format_violation(check) if check.violated else None, gap, check.states)
+        return RunVerdict(format_violation(check) if check.violated else None, gap, check.states)
 
 
 def run_batch(

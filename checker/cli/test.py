@@ -14,7 +14,7 @@ from checker.cli.streams import Command
 
 if TYPE_CHECKING:
     from checker.cli.report_files import ReportFiles
-    from checker.tools.test.api import Outcome, Settings
+    from checker.tools.test.api import ImplementationResult, Settings
     from checker.tools.test.runner import StageResult
 
 _FILE = click.Path(dir_okay=False)
@@ -252,7 +252,7 @@ def _print_stage(result: StageResult) -> None:
     click.echo(describe_stage(result), err=True)
 
 
-def _save(outcome: Outcome, file: str) -> None:
+def _save(outcome: ImplementationResult, file: str) -> None:
     from checker.cli.report_files import write_file
     from checker.tools.test.traces import format_saved_trace
 

@@ -84,7 +84,7 @@ class Callee:
 
 
 @frozen
-class Instance:
+class CompiledFunction:
     """A compiled function. `borrows` is true if its result may hold an existing object, or one object twice."""
 
     function: Function
@@ -361,7 +361,7 @@ def specialise(
     *,
     holds_twice: bool = False,
     isolated: bool = False,
-) -> Instance | None:
+) -> CompiledFunction | None:
     """Return the specialisation of a function for these arguments, or None if a recursion is too deep.
 
     `holds_twice` says that an argument may contain one object twice. Raises ChangesCaller if the function changes
@@ -396,7 +396,7 @@ def specialise(
         finally:
             unit.in_progress.pop()
             unit.is_in_handler = was_in_handler
-    outcome: Instance | Exception = unit.instances[key]
+    outcome: CompiledFunction | Exception = unit.instances[key]
     if isinstance(outcome, Exception):
         raise outcome
     return outcome
@@ -409,7 +409,7 @@ def _compile_function(
     types: Mapping[str, FiniteType],
     holds_twice: bool,
     isolated: bool,
-) -> Instance:
+) -> CompiledFunction:
     ctx = Context(unit, source, declared_type(unit, source, "return"))
     parameters = {name: Variable(ctx.names.fresh(name), type_) for name, type_ in types.items()}
     scope = entry_scope({**arguments, **{name: Local(p.name, type=p.type) for name, p in parameters.items()}})
@@ -421,7 +421,7 @@ def _compile_function(
     doc = (ast.get_docstring(source.node) or "").partition("\n")[0]
     function = Function(name, tuple(parameters.values()), value, source.title, doc, at)
     unit.functions.append(function)
-    return Instance(function, bool(ctx.shared_results))
+    return CompiledFunction(function, bool(ctx.shared_results))
 
 
 def entry_scope(arguments: Mapping[str, Binding], draft: str | None = None) -> Scope:

@@ -12,13 +12,13 @@ from itertools import pairwise
 from typing import Any, cast
 
 from checker.checking.process_lanes import find_service_lanes
-from checker.engine.twin.records import ReplayedStep
-from checker.engine.twin.replay import replay_trace
+from checker.engine.coroutine_replay.records import ReplayedStep
+from checker.engine.coroutine_replay.replay import replay_trace
 from checker.explorer.simulator import Arrow, Simulator, TraceState
 from checker.frontend.display.process_view import ProcessView, locate_await, quote, strip_locations
 from checker.frontend.display.show import call, show
 from checker.frontend.lowering.bindings import ITEM
-from checker.frontend.lowering.lowered import Outcome
+from checker.frontend.lowering.lowered import Resumption
 from checker.lang.errors import QuorateError
 
 
@@ -50,13 +50,13 @@ def _iter_lowered(
     step = view.steps[after.action_name]
     task = (step.process.name, *after.arguments[: len(after.arguments) - len(step.choices)])
     has_timed_out = task in unanswered
-    if step.outcome is Outcome.UNANSWERED:
+    if step.outcome is Resumption.UNANSWERED:
         unanswered.add(task)
-    elif step.outcome not in (Outcome.LATE, Outcome.DROPPED):
+    elif step.outcome not in (Resumption.LATE, Resumption.DROPPED):
         unanswered.discard(task)
     start, actual = step.start, replayed and replayed.call
     path = actual.service if actual else start.service if start else None
-    if path is None or step.outcome is Outcome.CRASH:
+    if path is None or step.outcome is Resumption.CRASH:
         return
     lanes = [
         lane
@@ -73,15 +73,15 @@ def _iter_lowered(
         reply = f"raises `{actual.raised}`" if actual.raised else _format_result(show(actual.result))
     else:
         request, reply = strip_locations(quote(locate_await(start))) if start else "call", "returns"
-    is_cut_off = step.outcome in (Outcome.LOST, Outcome.EXPIRES, Outcome.DROPPED)
+    is_cut_off = step.outcome in (Resumption.LOST, Resumption.EXPIRES, Resumption.DROPPED)
     if start is not None and start.kind == "reply":
         reply = "raises `TimeoutError`" if has_timed_out else reply
         yield Arrow(service, caller, reply, "lost" if is_cut_off else "received", is_reply=True)
         return
     yield Arrow(caller, service, request, "lost" if is_cut_off else "received")
-    if step.outcome is Outcome.UNANSWERED:
+    if step.outcome is Resumption.UNANSWERED:
         yield Arrow(service, caller, reply, "lost", is_reply=True)
-    elif step.outcome is Outcome.NORMAL:
+    elif step.outcome is Resumption.NORMAL:
         # The reply is part of the same step if no other process could tell the difference.
         frame = instance.read(after.state, step.process.field)
         end = replayed.end if replayed else view.awaits.get(type(frame))

@@ -14,7 +14,7 @@ import attrs
 from checker.checking.process_lanes import Path, find_service_lanes
 from checker.explorer.drawing import draw_value
 from checker.frontend.display.drawing import draw_lane_state
-from checker.frontend.display.process_view import Instance, ProcessView
+from checker.frontend.display.process_view import ProcessView, ShownProcess
 from checker.frontend.display.show import entries_of, show
 from checker.lang.cluster import Cluster
 from checker.lang.hints import durability
@@ -104,7 +104,7 @@ class Cards:
             card["progress"] = self._describe_progress(instance, state)
         return cards
 
-    def _describe_progress(self, instance: Instance, state: Any) -> str:
+    def _describe_progress(self, instance: ShownProcess, state: Any) -> str:
         """Say in a word or two where a process is."""
         if self.processes.lowering is None:
             status = cast(Any, self.processes).status_of(instance, state)
@@ -117,7 +117,7 @@ class Cards:
             return "failed" if self.processes.failure(frame) else "ended"
         return {"start": "not started", "reply": "awaits a reply"}.get(point.kind, "running")
 
-    def _describe_process(self, instance: Instance, state: Any) -> dict[str, Any]:
+    def _describe_process(self, instance: ShownProcess, state: Any) -> dict[str, Any]:
         if self.processes.lowering is None:  # the coroutines are run
             own, *others = (
                 line.partition(f"{instance.name} ")[2]

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, cast
 
 from checker.explorer.simulator import Simulator, TraceState
-from checker.frontend.display.process_view import Instance, ProcessView, locate_await
+from checker.frontend.display.process_view import ProcessView, ShownProcess, locate_await
 from checker.frontend.owners import is_quorate_module
 from checker.lang import source
 from checker.lang.cluster import Cluster
@@ -52,7 +52,7 @@ def _list_action(simulator: Simulator, name: str) -> list[dict[str, Any]]:
     return [] if place is None else [_encode_function(*place, {})]
 
 
-def _locate(view: ProcessView, instance: Instance, state: Any) -> list[Location | None]:
+def _locate(view: ProcessView, instance: ShownProcess, state: Any) -> list[Location | None]:
     """Return the awaits at which an instance and its tasks are, callers included. None stands for its start."""
     if view.lowering is None:  # the coroutines are run
         status = cast(Any, view).status_of(instance, state)

@@ -21,7 +21,7 @@ from checker.explorer.simulator import Arrow, Simulator, TraceState
 from checker.frontend.display.process_view import strip_locations
 from checker.frontend.display.show import show
 from checker.frontend.display.tasks import draw_lanes
-from checker.frontend.lowering.lowered import Outcome
+from checker.frontend.lowering.lowered import Resumption
 from checker.lang.cluster import Cluster
 from checker.lang.model import Model
 from checker.lang.node_handlers import parts_of
@@ -114,7 +114,7 @@ def _describe_process_step(simulator: Simulator, after: TraceState, arrows: Sequ
     match arrows:
         case [Arrow(is_reply=False) as request, Arrow(is_reply=True) as reply] if reply.fate != "lost":
             return f"{actor} calls {request.text}, and {request.receiver} {reply.text}."
-    if step.outcome is Outcome.CRASH:
+    if step.outcome is Resumption.CRASH:
         return f"{actor} crashes{' and restarts' if step.process.restart else ''}."
     verb = ":" if step.start is None else {"start": "", "reply": " gets"}.get(step.start.kind, " runs")
     return f"{actor}{verb} {strip_locations(after.event.label)}."

@@ -30,7 +30,10 @@ def _error(code: str, what: str, why: str, instead: str, at: Location | None, st
 
 def _is_step(function: Function) -> bool:
     """True for a step of a process, lowered or replayed."""
-    return hasattr(function, GUARD) or getattr(function, "__module__", "") == "checker.engine.twin.execution"
+    return (
+        hasattr(function, GUARD)
+        or getattr(function, "__module__", "") == "checker.engine.coroutine_replay.execution"
+    )
 
 
 def _describe(function: Function) -> str:

@@ -17,7 +17,7 @@ from checker.compiler.compile_model import ModelCompiler
 from checker.compiler.ir.typing import options
 from checker.compiler.sharing import inner_classes
 from checker.compiler.unit import Unit
-from checker.engine.twin.replay import can_replay
+from checker.engine.coroutine_replay.replay import can_replay
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place
 from checker.frontend.lowering.lowered import Lowering, lowering_of
@@ -104,7 +104,7 @@ def _find_unsafe_values(declaration: Declaration, lowering: Lowering, unit: Unit
             at = source.origin_of(Location(file, node.lineno))
             if (at.file, at.line) in lines and ast.dump(node, include_attributes=True) in tested:
                 yield at
-    from checker.engine.twin.coverage import find_unreplayed  # most models never need asyncio
+    from checker.engine.coroutine_replay.coverage import find_unreplayed  # most models never need asyncio
 
     yield from (
         find_unreplayed(declaration, lowering.discarded) if can_replay(declaration) else lowering.discarded

@@ -28,7 +28,7 @@ from checker.proofs.symbolic.transition_formulas import SymbolicModel, SymbolicS
 from checker.proofs.theory import INITIAL
 from checker.proofs.unrolling import Frame, Unrolling
 from checker.result.exploration import Move
-from checker.result.proof import WELL_DEFINED, Obligation, Outcome
+from checker.result.proof import WELL_DEFINED, Obligation, ObligationStatus
 
 AT_DEPTH = "depth "
 """Prefix of the label that replaces the action name in a bounded model checking query."""
@@ -303,7 +303,7 @@ class BoundedChecker:
             self.session.settle(Obligation(target.name, INITIAL, outcome, 0.0, ("z3",), reason))
 
 
-def _outcome(target: Target, bounded: BoundedResult) -> tuple[Outcome, str]:
+def _outcome(target: Target, bounded: BoundedResult) -> tuple[ObligationStatus, str]:
     """Return the outcome of bounded model checking for one property, with the reason if it is unknown."""
     if target.name in bounded.traces:
         return ("proved" if target.kind == "sometimes" else "refuted"), ""

@@ -26,7 +26,7 @@ from checker.proofs.solvers.solver import Answer
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
 from checker.proofs.theory import EVERY_STATE, INITIAL, Claim, Theory
-from checker.result.proof import Obligation, Outcome
+from checker.result.proof import Obligation, ObligationStatus
 
 
 @frozen
@@ -147,7 +147,7 @@ class InductionProver:
         result.undecided[name] = reason
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
-    def _report(self, name: str, action: str, outcome: Outcome, seconds: float) -> None:
+    def _report(self, name: str, action: str, outcome: ObligationStatus, seconds: float) -> None:
         solvers = () if seconds == 0.0 else ("z3",)
         self.session.settle(Obligation(name, action, outcome, seconds, solvers))
 

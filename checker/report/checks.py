@@ -69,10 +69,10 @@ class NotChecked:
     verdict = "not checked"
 
 
-Outcome = Checked | NotChecked
+SpecOutcome = Checked | NotChecked
 
 
-def exit_code(outcomes: Iterable[Outcome]) -> int:
+def exit_code(outcomes: Iterable[SpecOutcome]) -> int:
     """Combine the exit codes of several specs: 1 if any is violated, else 2 for an error, else 3 if any is
     inconclusive, else 0.
     """
@@ -84,7 +84,7 @@ def exit_code(outcomes: Iterable[Outcome]) -> int:
 class CheckReport(Report):
     """The outcomes of all specs of a run, with the options of the text report."""
 
-    outcomes: tuple[Outcome, ...]
+    outcomes: tuple[SpecOutcome, ...]
     witnesses: bool = False
     verbose: bool = False
 
@@ -116,7 +116,7 @@ class CheckReport(Report):
         return fit_verdict_line(code, named + (f" ({limits})" if limits else ""), named, counts, shortest)
 
     def text_of(
-        self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False, is_alone: bool = True
+        self, outcome: SpecOutcome, width: int = WIDTH, *, colour: bool = False, is_alone: bool = True
     ) -> str:
         """Return the text report of one spec. Unless it `is_alone`, the verdict line will not give its evidence."""
         if isinstance(outcome, NotChecked):
@@ -177,7 +177,7 @@ class CheckReport(Report):
         )
 
 
-def _encode_outcome(outcome: Outcome) -> dict[str, Any]:
+def _encode_outcome(outcome: SpecOutcome) -> dict[str, Any]:
     from checker.report import as_json
 
     if isinstance(outcome, Checked):
@@ -194,7 +194,7 @@ def _encode_outcome(outcome: Outcome) -> dict[str, Any]:
     }
 
 
-def findings_of(outcome: Outcome) -> list[Finding]:
+def findings_of(outcome: SpecOutcome) -> list[Finding]:
     """Return the findings of one spec."""
     if isinstance(outcome, NotChecked):
         return [_error_finding(outcome.spec, problem) for problem in outcome.error.problems]
@@ -275,7 +275,7 @@ def _list_caveats(checked: Checked) -> Iterator[Finding]:
         yield Finding(_format_subject(result), label, level, label, message, file, line, about_run=about_run)
 
 
-def headline(outcomes: Sequence[Outcome], *, with_names: bool = True) -> str:
+def headline(outcomes: Sequence[SpecOutcome], *, with_names: bool = True) -> str:
     """Summarise the outcomes of several specs in one line, naming those that did not pass."""
     groups = []
     for code, label in OUTCOME_LABELS.items():

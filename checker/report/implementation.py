@@ -5,7 +5,7 @@ from __future__ import annotations
 from attrs import frozen
 
 from checker.frontend.display.escaping import escape
-from checker.report.checks import Checked, CheckReport, Outcome
+from checker.report.checks import Checked, CheckReport, SpecOutcome
 from checker.report.findings import WIDTH
 from checker.report.text import render_lines, verdict_style
 from checker.report.trace import Line, line, wrapped
@@ -18,7 +18,7 @@ class ImplementationReport(CheckReport):
     """The report of a check, except that it says what was covered instead of saying that properties hold."""
 
     def text_of(
-        self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False, is_alone: bool = True
+        self, outcome: SpecOutcome, width: int = WIDTH, *, colour: bool = False, is_alone: bool = True
     ) -> str:
         """Return the report. It always has the notes, because the network and the fakes qualify every verdict."""
         assert isinstance(outcome, Checked)

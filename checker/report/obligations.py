@@ -17,11 +17,11 @@ from rich.text import Text
 
 from checker.report.layout import GAP, lines_of, table_of
 from checker.report.trace import wrapped
-from checker.result.proof import Obligation, Outcome, ProofProgress
+from checker.result.proof import Obligation, ObligationStatus, ProofProgress
 
-OUTCOMES: tuple[Outcome, ...] = ("proved", "refuted", "unknown")
+OUTCOMES: tuple[ObligationStatus, ...] = ("proved", "refuted", "unknown")
 
-MARKS: dict[Outcome, tuple[str, str]] = {
+MARKS: dict[ObligationStatus, tuple[str, str]] = {
     "proved": ("✓", "green"),
     "refuted": ("✗", "bold red"),
     "unknown": ("?", "yellow"),
@@ -36,7 +36,7 @@ WAITING = Text("·", "dim")
 class Cell:
     """The outcome and solver time for one conjunct and one action."""
 
-    outcome: Outcome
+    outcome: ObligationStatus
     seconds: float
 
     @property

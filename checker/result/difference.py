@@ -16,7 +16,7 @@ from checker.result.larger import WithLarger
 from checker.result.result import Evidence, Package, PropertyResult, Result
 from checker.result.trace import Trace
 
-Outcome = Literal[
+PropertyStatus = Literal[
     "kept", "lost", "gained", "violated in both", "vacuous", "added", "added and violated", "removed", "restated", "undecided",
     "violated", "unconfirmed",
 ]  # fmt: skip
@@ -28,7 +28,7 @@ property, the old definition is also checked against the new steps. If that chec
 would be gained, but perhaps only within the limits of the search.
 """
 
-LOSSES: tuple[Outcome, ...] = ("lost", "added and violated", "violated")
+LOSSES: tuple[PropertyStatus, ...] = ("lost", "added and violated", "violated")
 
 FAULTS = ("timeouts", "crashes", "lossy", "duplicating")
 """The constants that turn on the standard faults."""
@@ -135,7 +135,7 @@ class ComparedProperty:
     """
 
     name: str
-    outcome: Outcome
+    outcome: PropertyStatus
     old: PropertyResult | None
     new: PropertyResult | None
     mixed: PropertyResult | None = None
@@ -483,7 +483,7 @@ class Difference(InNotebook):
 
 def classify_outcome(
     old: PropertyResult | None, new: PropertyResult | None, untested: bool = False
-) -> Outcome:
+) -> PropertyStatus:
     """Classify the effect of the change on a property. `untested` means that it holds vacuously in the new
     version only.
 

@@ -8,7 +8,7 @@ from attrs import frozen
 
 from checker.result.cluster import ClusterSize
 
-Outcome = Literal["holds", "violated", "not finished", "refused", "skipped", "sampled"]
+AttemptStatus = Literal["holds", "violated", "not finished", "refused", "skipped", "sampled"]
 
 Larger = tuple[tuple[str, int], ...]
 """The raised constants, as (name, value) pairs."""
@@ -47,7 +47,7 @@ class WithLarger:
     """
 
     constants: tuple[tuple[str, Any], ...]
-    outcome: Outcome
+    outcome: AttemptStatus
     states: int | None = None
     said: str = ""
     reached: tuple[str, ...] = ()

@@ -16,7 +16,7 @@ from checker.result.trace import Trace
 Method = Literal["induction", "k-induction", "bmc"]
 """The proof method. "bmc" is bounded model checking, which proves nothing beyond its depth."""
 
-Outcome = Literal["proved", "refuted", "unknown"]
+ObligationStatus = Literal["proved", "refuted", "unknown"]
 """The outcome of a proof obligation."""
 
 WELL_DEFINED = "well_defined"
@@ -37,7 +37,7 @@ class Obligation:
 
     conjunct: str
     action: str
-    outcome: Outcome
+    outcome: ObligationStatus
     seconds: float
     solvers: tuple[str, ...] = ()
     reason: str = ""

@@ -53,7 +53,7 @@ class Status(IntEnum):
 
 
 @frozen
-class Outcome:
+class SizeResult:
     """The result at one size. `summary` reveals neither the size nor any text of the submission's; `text` may."""
 
     status: Status
@@ -83,7 +83,7 @@ class Plan:
 
     interface: Interface
     sizes: tuple[Size, ...]
-    searches: list[tuple[str, dict[str, str], Outcome]] = field(factory=list)
+    searches: list[tuple[str, dict[str, str], SizeResult]] = field(factory=list)
     own_bounds: dict[str, set[str]] = field(factory=dict)
     """The bounds that the unchanged spec reaches, by the name of a size."""
 
@@ -140,14 +140,16 @@ def grade_fix(exercise: Exercise, program: Program, limits: Limits, *, isolated:
                 for size in plan.sizes
             ]
         except SubmissionFailure as failure:
-            required = Outcome(Status.BREACH, failure.text, failure.text)
+            required = SizeResult(Status.BREACH, failure.text, failure.text)
             outcomes = [required] * len(plan.sizes)
         except ExerciseFailure as failure:
             raise malformed_error(exercise.file, str(failure)) from None
     return _build_grade(exercise, plan.sizes, outcomes, required)
 
 
-def _run(plan: Plan, submission: Submission, name: str, search: Callable[[Submission], Outcome]) -> Outcome:
+def _run(
+    plan: Plan, submission: Submission, name: str, search: Callable[[Submission], SizeResult]
+) -> SizeResult:
     """Run a search, or reuse an earlier one whose queries the submission answers in the same way.
 
     A search is a function of the replies, so comparing asks the same queries in the same order as searching would.
@@ -170,28 +172,28 @@ def _run(plan: Plan, submission: Submission, name: str, search: Callable[[Submis
         summary = (
             "the answer breaks a rule of the exercise" if failure.breach else "the answer gives no result"
         )
-        return Outcome(status, failure.text, summary)
+        return SizeResult(status, failure.text, summary)
     except CallError as error:  # from a later reload, so its text may hold a hidden size
         if error.problem.code == "exercise/malformed" or is_environment_error(error):
             raise
-        return Outcome(Status.BREACH, error.problem.what, "the answer does not load a second time")
+        return SizeResult(Status.BREACH, error.problem.what, "the answer does not load a second time")
     return outcome
 
 
-def _take_required_steps(exercise: Exercise, plan: Plan, submission: Submission) -> Outcome:
+def _take_required_steps(exercise: Exercise, plan: Plan, submission: Submission) -> SizeResult:
     if exercise.allows:
         cls = plan.interface.derive(submission, exercise.assignments)
         try:
             parse_steps(Simulator(instantiate(cls, exercise.assignments)), exercise.allows)
         except CallError as error:
             text = f"safe, but makes no progress: in a trace that must stay possible, {error.problem.what}"
-            return Outcome(Status.NO_PROGRESS, text, text)
+            return SizeResult(Status.NO_PROGRESS, text, text)
         except SpecError as error:
             return _describe_spec_error(error)
-    return Outcome(Status.PASSED, "", "")
+    return SizeResult(Status.PASSED, "", "")
 
 
-def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) -> Outcome:
+def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) -> SizeResult:
     model = instantiate(plan.interface.derive(submission, size.assignments), size.assignments)
     try:
         result = _check(exercise, model, exercise.properties or None)
@@ -210,16 +212,16 @@ def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) 
     if not result.holds or result.states is None:
         open_names = ", ".join(f"`{prop.name}`" for prop in result.properties if not prop.holds)
         why = result.stopped or "the answer leaves the bounds of the model"
-        return Outcome(
+        return SizeResult(
             Status.ERROR, f"the search cannot decide {open_names}: {why}", "the search does not finish"
         )
     if not submission.answers:
         raise ExerciseFailure(f"the check “{size.name}” calls none of the `methods`, so any answer passes it")
     if bound := _find_new_bound(exercise, plan, size, result):
         summary = "the answer leaves the bounds of the model"
-        return Outcome(Status.ERROR, f"{summary}: {bound.first} exceeds `{bound.bound}`", summary)
+        return SizeResult(Status.ERROR, f"{summary}: {bound.first} exceeds `{bound.bound}`", summary)
     states = result.states.distinct
-    return Outcome(
+    return SizeResult(
         Status.PASSED, f"every property holds in all {states:,} states", "every property holds", None, states
     )
 
@@ -253,9 +255,9 @@ def _check(
     return result
 
 
-def _describe_spec_error(error: SpecError) -> Outcome:
+def _describe_spec_error(error: SpecError) -> SizeResult:
     summary = "the spec fails on a result of the answer"
-    return Outcome(Status.ERROR, f"{summary}: {error.problem.what}", summary)
+    return SizeResult(Status.ERROR, f"{summary}: {error.problem.what}", summary)
 
 
 def _is_safety(prop: PropertyResult) -> bool:
@@ -268,19 +270,19 @@ def _rank_violation(prop: PropertyResult) -> tuple[bool, bool, float]:
     return not _is_safety(prop), prop.kind != "always", inf if prop.trace is None else len(prop.trace.steps)
 
 
-def _describe_violation(prop: PropertyResult) -> Outcome:
+def _describe_violation(prop: PropertyResult) -> SizeResult:
     # The decisive step would say what the correct protocol does instead.
     trace = None if prop.trace is None else evolve(prop.trace, decisive=None)
     if _is_safety(prop):
         steps = "" if trace is None else f" after {counted(len(trace.steps) - 1, 'step')}"
-        return Outcome(Status.UNSAFE, f"`{prop.name}` fails{steps}", f"`{prop.name}` fails", trace)
+        return SizeResult(Status.UNSAFE, f"`{prop.name}` fails{steps}", f"`{prop.name}` fails", trace)
     what = {"sometimes": f"`{prop.name}` is never reached", "deadlock": "there is a deadlock"}
     text = f"safe, but makes no progress: {what.get(prop.kind, f'`{prop.name}` fails')}"
-    return Outcome(Status.NO_PROGRESS, text, text, trace)
+    return SizeResult(Status.NO_PROGRESS, text, text, trace)
 
 
 def _build_grade(
-    exercise: Exercise, sizes: Sequence[Size], outcomes: Sequence[Outcome], required: Outcome
+    exercise: Exercise, sizes: Sequence[Size], outcomes: Sequence[SizeResult], required: SizeResult
 ) -> Grade:
     """Give each size an equal share. A breach of the rules, or a failure of the required trace, fails every size."""
     texts = [_format_outcome(size, outcome) for size, outcome in zip(sizes, outcomes, strict=True)]
@@ -312,7 +314,7 @@ def _build_grade(
     return evolve(grade, feedback=feedback, run=worst.trace, constants=worst_size.constants)
 
 
-def _format_outcome(size: Size, outcome: Outcome) -> str:
+def _format_outcome(size: Size, outcome: SizeResult) -> str:
     if size.hidden:
         return f"at a hidden size, {outcome.summary}"
     depends_on_size = size.constants and outcome.status not in (Status.BREACH, Status.ERROR)

@@ -19,7 +19,7 @@ from tests.benchmarks.table import NOTHING, head, row
 
 WORKERS = 2
 
-TWIN_INVARIANTS = {
+TLA_INVARIANTS = {
     TWO_PHASE: {"consistency": "consistency", "commit_validity": "validity"},
     "paxos": {"agreement": "agreement", "last_vote_is_highest": "promised_is_highest"},
 }
@@ -76,12 +76,12 @@ def build_paxos(max_ballot: int, expected: Counts) -> Case:
 
 def build_plain(case: Case, generated: int) -> Case:
     """Return the same instance with plain types, where an action that changes nothing generates no state."""
-    twins = TWIN_INVARIANTS[case.spec]
+    invariants = TLA_INVARIANTS[case.spec]
     return evolve(
         case,
         spec=f"simple-{case.spec}",
-        invariants=(*twins,),
-        properties=(*twins.values(),),
+        invariants=(*invariants,),
+        properties=(*invariants.values(),),
         generated=generated,
     )
 

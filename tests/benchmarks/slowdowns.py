@@ -49,7 +49,7 @@ TEMPLATES = {
     "diff {0}paxos {0}paxos-ignores-reports": 1,
     "mutate {0}two-phase-commit": 0,
 }
-TWINS = {
+BASELINES = {
     **{
         Command(text.format("simple-"), code): Command(text.format(""), code)
         for text, code in TEMPLATES.items()
@@ -59,7 +59,7 @@ TWINS = {
         for spec in ("cache-aside", "outbox")
     },
 }
-"""Commands that should not take much longer than their twins, which have bounded types or run the coroutines."""
+"""Commands that should not take much longer than their baselines, which have bounded types or run the coroutines."""
 
 
 def export(commit: str, folder: Path) -> None:
@@ -81,20 +81,20 @@ def format_table(seconds: Mapping[Command, list[tuple[float, float]]], commit: s
     return [*lines, "", f"Slower by {TOLERANCE - 1:.0%} or more: {', '.join(slower) or 'none'}."]
 
 
-def format_twins(seconds: Mapping[Command, list[tuple[float, float]]], commit: str) -> list[str]:
-    """Format the time of each command as a multiple of its twin's in the same round, for both versions."""
-    lines = head(["command", "twin", f"ratio at {commit}", "ratio now"])
-    for command, twin in TWINS.items():
-        rounds = list(zip(seconds[command], seconds[twin], strict=True))
+def format_baselines(seconds: Mapping[Command, list[tuple[float, float]]], commit: str) -> list[str]:
+    """Format the time of each command as a multiple of its baseline's in the same round, for both versions."""
+    lines = head(["command", "baseline", f"ratio at {commit}", "ratio now"])
+    for command, baseline in BASELINES.items():
+        rounds = list(zip(seconds[command], seconds[baseline], strict=True))
         ratios = (median(own[side] / other[side] for own, other in rounds) for side in (0, 1))
-        names = (f"`{each.arguments}`" for each in (command, twin))
+        names = (f"`{each.arguments}`" for each in (command, baseline))
         lines.append(row([*names, *(f"{ratio:.2f}" for ratio in ratios)]))
     return lines
 
 
 def section(commit: str, *, runs: int, quick: bool) -> list[str]:
     """Measure both versions in turn, and return the tables."""
-    commands = COMMANDS[:1] if quick else [*COMMANDS, *chain.from_iterable(TWINS.items())]
+    commands = COMMANDS[:1] if quick else [*COMMANDS, *chain.from_iterable(BASELINES.items())]
     seconds: dict[Command, list[tuple[float, float]]] = {command: [] for command in commands}
     with tempfile.TemporaryDirectory() as folder:
         released = Path(folder)
@@ -106,4 +106,4 @@ def section(commit: str, *, runs: int, quick: bool) -> list[str]:
             for command, pairs in seconds.items():
                 print(f"quorate {command.arguments}", file=sys.stderr, flush=True)
                 pairs.append((command.run(released).wall_s, command.run().wall_s))
-    return [*format_table(seconds, commit), "", *([] if quick else format_twins(seconds, commit))]
+    return [*format_table(seconds, commit), "", *([] if quick else format_baselines(seconds, commit))]

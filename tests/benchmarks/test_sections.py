@@ -42,11 +42,12 @@ def test_a_slower_command_is_named() -> None:
     assert slowdowns.format_table(seconds, "abc")[-1] == "Slower by 25% or more: `quorate check paxos`."
 
 
-def test_a_command_is_compared_with_its_twin_in_each_version() -> None:
-    seconds = {twin: [(2.0, 1.0), (4.0, 2.0), (2.0, 1.0)] for twin in slowdowns.TWINS.values()}
-    seconds |= {command: [(12.0, 1.5), (24.0, 3.0), (2.0, 9.0)] for command in slowdowns.TWINS}
+def test_a_command_is_compared_with_its_baseline_in_each_version() -> None:
+    seconds = {baseline: [(2.0, 1.0), (4.0, 2.0), (2.0, 1.0)] for baseline in slowdowns.BASELINES.values()}
+    seconds |= {command: [(12.0, 1.5), (24.0, 3.0), (2.0, 9.0)] for command in slowdowns.BASELINES}
     assert (
-        slowdowns.format_twins(seconds, "abc")[2] == "| `check simple-paxos` | `check paxos` | 6.00 | 1.50 |"
+        slowdowns.format_baselines(seconds, "abc")[2]
+        == "| `check simple-paxos` | `check paxos` | 6.00 | 1.50 |"
     )
 
 

@@ -25,8 +25,8 @@ from quorate import (
 
 from checker.checking import one_check
 from checker.checking.time_limits import OUT_OF_PHASE
+from checker.engine.coroutine_replay import coverage
 from checker.engine.search.storage import DiskOptions
-from checker.engine.twin import coverage
 from checker.proofs import beyond_induction
 from checker.result.diagnostics import LIMIT_CODES, WarningCode
 

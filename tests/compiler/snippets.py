@@ -17,7 +17,7 @@ from checker.compiler.ir.program import Program
 from checker.engine.declare import declare
 from checker.frontend.declared import Declaration
 from tests.compiler.ir.verifier import verify
-from tests.programs.twins import sampled
+from tests.programs.oracles import sampled
 
 PRELUDE = """
 from __future__ import annotations

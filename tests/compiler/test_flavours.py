@@ -18,7 +18,7 @@ from checker.engine.declare import declare
 from checker.lang.errors import SpecError
 from tests.compiler.ir.verifier import verify
 from tests.compiler.snippets import PRELUDE, compiled, differences, loaded
-from tests.programs.twins import sampled
+from tests.programs.oracles import sampled
 
 COLLECTIONS = [
     "s.log", "(s.n, s.m)", "()", "[s.n, s.m]", "[e for e in s.log]", "range(s.n)", "(0, 1, 2)", "reversed(s.log)",

@@ -83,7 +83,9 @@ def test_a_caller_never_gets_a_lost_reply():
 def test_calls_are_drawn_without_a_replay(monkeypatch):
     explorer = explorer_of(ORDERS)
     link = explorer.link_of_property("charged_once")
-    monkeypatch.setattr("checker.engine.twin.replay.can_replay", lambda _: False)  # as in a browser
+    monkeypatch.setattr(
+        "checker.engine.coroutine_replay.replay.can_replay", lambda _: False
+    )  # as in a browser
     request, reply = list_calls(explorer.look({"run": link, "at": 1}))
     assert request == ("shop", "queue", "`await s.queue.push(7)`", "received")
     assert reply[:3] == ("queue", "shop", "returns")

@@ -130,7 +130,7 @@ def test_a_leader_without_followers_writes_with_its_next_heartbeat(tmp_path):
 
 
 @frozen
-class Twin(StoreServer):
+class OracleServer(StoreServer):
     """The same rules.  As a subclass it takes no short cut where a follower hears its leader again."""
 
 
@@ -138,6 +138,7 @@ class Twin(StoreServer):
 def test_a_follower_takes_the_steps_of_the_spec(seed):
     """Also while members come and go."""
     first, second = (
-        play(store, schedule(store, seed, Faults(), 4)) for store in (SimulatedStore(), SimulatedStore(Twin))
+        play(store, schedule(store, seed, Faults(), 4))
+        for store in (SimulatedStore(), SimulatedStore(OracleServer))
     )
     assert (first.failed, first.notes.logs) == (None, second.notes.logs)

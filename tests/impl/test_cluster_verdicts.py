@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from checker.cli import journals
 from checker.cli.app import group
-from checker.cli.simulate_cluster import IDLE, Outcome, Target
+from checker.cli.simulate_cluster import IDLE, RunVerdict, Target
 from checker.engine.search.budget import Meter, OutOfBudget
 from checker.lang.errors import counted
 from checker.tools import parallel_map as processes
@@ -62,8 +62,8 @@ def test_unchecked_runs_are_inconclusive(arguments: str, reason: str) -> None:
 
 @pytest.mark.parametrize(("unchecked", "code"), [(1, 0), (2, 0), (3, 3)])
 def test_half_of_the_runs_must_be_checked(unchecked: int, code: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    def examine(self: Any, run: Any) -> Outcome:
-        return Outcome(gap=IDLE if run.schedule.seed < unchecked else None)
+    def examine(self: Any, run: Any) -> RunVerdict:
+        return RunVerdict(gap=IDLE if run.schedule.seed < unchecked else None)
 
     monkeypatch.setattr(Target, "examine", examine)
     exit_code, line = verdict("simulate", "store", "--runs", "4", "--seconds", "0.01", "--jobs", "1")

@@ -403,8 +403,10 @@ def test_versioned_counters_converge_across_the_kill(
 
 def test_both_clients_have_the_same_methods() -> None:
     for name in {name for name in vars(Store) if not name.startswith("_")} - {"watch_batches"}:
-        blocking, twin = (inspect.signature(getattr(cls, name)) for cls in (Store, quorate.AsyncStore))
-        assert blocking.parameters == twin.parameters
+        blocking, asynchronous = (
+            inspect.signature(getattr(cls, name)) for cls in (Store, quorate.AsyncStore)
+        )
+        assert blocking.parameters == asynchronous.parameters
 
 
 def test_a_wrong_target_is_refused(tmp_path: Path) -> None:

@@ -30,7 +30,7 @@ from impl.codec import Codec, Malformed
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.lang import styles as sources
 from tests.lang.styles import Style, styles
-from tests.programs.twins import reachable
+from tests.programs.oracles import reachable
 
 
 @frozen

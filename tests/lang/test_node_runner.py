@@ -8,7 +8,7 @@ from random import Random
 import pytest
 from quorate import BaseNode, NodeId, Send, System, frozen, on_message, on_request, on_timer
 
-from checker.engine.simulation.cluster import Instance
+from checker.engine.simulation.cluster import SimulatedModel
 from checker.frontend.reader import declare_written
 from checker.lang.node_handlers import list_running_classes
 from checker.lang.node_runner import Runners
@@ -80,7 +80,7 @@ class Sharing(System[Sharer]): ...
 @pytest.mark.parametrize("cls", [Sharing, ReferenceRaft, MultiPaxos, ReferenceTwoPhaseCommit])
 def test_random_steps_agree_with_the_generated_handlers(cls):
     model, random = cls(nodes=3), Random(0)
-    instance, generated, runners = Instance(declare_written(model), ()), isolate(model), Runners(model)
+    instance, generated, runners = SimulatedModel(declare_written(model), ()), isolate(model), Runners(model)
     world, commands = instance.start(random)[0].world, instance.list_commands()
     slow, fast = world.nodes.as_dict(), world.nodes.as_dict()
     events = [(me, "start") for me in slow]

@@ -174,7 +174,7 @@ def test_the_compiler_finds_sharing_in_a_handler(monkeypatch, tmp_path):
     text = CLUSTER + OWN_ACTION
     monkeypatch.setattr("checker.lang.freezing.Freezing.hold", lambda *_: None)
     assert refusal(load(text, tmp_path).Spec(), natively) == "state/shared-object"
-    monkeypatch.setattr("checker.engine.twin.sharing.MAX_TRANSITIONS", 1)
+    monkeypatch.setattr("checker.engine.coroutine_replay.sharing.MAX_TRANSITIONS", 1)
     result = natively(load(text.replace("= s.log", "= list(s.log)"), tmp_path).Spec())
     assert WarningCode.MODEL_LIMIT not in [warning.code for warning in result.warnings]
 
@@ -195,7 +195,7 @@ def test_the_fields_of_a_node_share_nothing_in_its_next_step(tmp_path):
 @pytest.mark.parametrize("second", ["s.log = [*s.log, 1]", "s.saved = []; s.log.append(1)"])
 @pytest.mark.parametrize("budget", [2, 100])
 def test_harmless_sharing_passes_with_a_warning_only_if_unconfirmed(second, budget, monkeypatch, tmp_path):
-    monkeypatch.setattr("checker.engine.twin.sharing.MAX_TRANSITIONS", budget)
+    monkeypatch.setattr("checker.engine.coroutine_replay.sharing.MAX_TRANSITIONS", budget)
     result = in_python(build_model(tmp_path, "s.saved = s.log", second))
     assert result.holds
     assert any(warning.code is WarningCode.MODEL_LIMIT for warning in result.warnings) == (budget == 2)

@@ -17,7 +17,7 @@ from tests.compiler.interpreter.system import InterpretedSystem
 from tests.programs.chance import Chance
 from tests.programs.closures import asked_about, closure_source
 from tests.programs.models import load
-from tests.programs.twins import RAISES, _attempt, reachable, sampled
+from tests.programs.oracles import RAISES, _attempt, reachable, sampled
 
 
 def predicates(formula: Any) -> Iterator[Any]:

@@ -13,7 +13,7 @@ from checker.engine.declare import declare
 from checker.lang import frozen
 from specs.consensus.raft import Node, Raft
 from tests.compiler.interpreter.system import InterpretedSystem
-from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
+from tests.programs.oracles import by_cpython, by_interpreter, reachable, sampled
 from tests.specs.extensions.compaction import Compacted, RaftCompacts, RaftCompactsTooMuch
 from tests.specs.extensions.reading import RaftWithBoth
 

@@ -23,7 +23,7 @@ Limits = Mapping[Any, int]
 
 
 @define(eq=False)
-class Instance:
+class PlannedInstance:
     """A step of the plan. The caller sets `states` if its search has finished, and `is_cut` if that was too large.
 
     It should be searched if it `is_affordable`. One that `needs_sample` should also be sampled unless a search decides it.
@@ -32,7 +32,7 @@ class Instance:
     limits: Limits
     series: Hashable
     needs_sample: bool = True
-    parts: Sequence[Instance] = ()
+    parts: Sequence[PlannedInstance] = ()
     """The first steps that it combines, or the earlier steps of its series."""
     is_affordable: bool = True
     states: int | None = None
@@ -46,12 +46,14 @@ class Instance:
 
 def list_further(
     faults: Sequence[Limits], sizes: Mapping[str, Sequence[int]], numbers: Mapping[str, Sequence[int]]
-) -> list[Instance]:
+) -> list[PlannedInstance]:
     """Return the instances in order. `faults` is a series, and `sizes` and `numbers` have one for each constant."""
     values = {**sizes, **numbers}
     series = [
-        [Instance(limits, None, limits is faults[-1]) for limits in faults],  # more faults include fewer
-        *([Instance({name: n}, name) for n in values[name]] for name in values),
+        [
+            PlannedInstance(limits, None, limits is faults[-1]) for limits in faults
+        ],  # more faults include fewer
+        *([PlannedInstance({name: n}, name) for n in values[name]] for name in values),
     ]
     for steps in series:
         for index, step in enumerate(steps):
@@ -64,12 +66,14 @@ def list_further(
     return [*firsts, *combined, *(step for steps in later for step in steps if step is not None)]
 
 
-def _combine(group: Sequence[Instance], needs_sample: bool) -> Instance:
+def _combine(group: Sequence[PlannedInstance], needs_sample: bool) -> PlannedInstance:
     limits = {key: value for each in group for key, value in each.limits.items()}
-    return Instance(limits, tuple(each.series for each in group), needs_sample, group)
+    return PlannedInstance(limits, tuple(each.series for each in group), needs_sample, group)
 
 
-def follow(instances: Sequence[Instance], first_states: int | None = None) -> Iterator[Instance]:
+def follow(
+    instances: Sequence[PlannedInstance], first_states: int | None = None
+) -> Iterator[PlannedInstance]:
     """Yield the instances, each marked by what is known of the earlier ones.
 
     `first_states` is the model's own size. Without it nothing is estimated, and a series goes on until a search is cut.

@@ -80,7 +80,7 @@ from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.goals import Goal
 from checker.lang.model import Model
 from checker.result.diagnostics import Diagnostic, StopReason, WarningCode
-from checker.result.larger import Larger, Outcome, WithLarger
+from checker.result.larger import AttemptStatus, Larger, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
 
 MAX_GROWTH = 10
@@ -405,7 +405,7 @@ class _Plan:
         self.states.left -= max(states, COMPILATION_STATES) if states > TRIAL_STATES else states
         if not result.stopped:
             self.sizes[larger] = max(1, states)
-        outcome: Outcome = "not finished" if result.stopped else "holds"
+        outcome: AttemptStatus = "not finished" if result.stopped else "holds"
         attempt = WithLarger(larger, outcome, states, result.stopped or "", list_reached(result))
         names = arguments[1]
         only = tuple(names) if len(names) < len(self.recheck.properties) else ()

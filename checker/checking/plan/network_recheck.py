@@ -29,7 +29,7 @@ from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import STEPS, Declaration
 from checker.lang.errors import CallError, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode
-from checker.result.larger import Larger, Outcome, WithLarger
+from checker.result.larger import AttemptStatus, Larger, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 
@@ -247,7 +247,7 @@ class _NetworkRecheck:
             return
         decided = {prop.name for prop in result.properties}
         bounded = tuple(name for name in self._kinds if name not in decided)
-        outcome: Outcome = "not finished" if result.stopped else "holds"
+        outcome: AttemptStatus = "not finished" if result.stopped else "holds"
         attempt = WithLarger(
             larger, outcome, result.states.distinct, result.stopped or "", list_reached(result)
         )

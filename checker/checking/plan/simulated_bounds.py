@@ -16,7 +16,7 @@ from attrs import define, evolve
 from checker.checking.plan.larger_instances import raise_bounds
 from checker.checking.plan.lifted_bounds import Use
 from checker.checking.plan.simulated_traces import exceeds_types
-from checker.engine.simulation.cluster import Instance, Violated
+from checker.engine.simulation.cluster import SimulatedModel, Violated
 from checker.engine.simulation.runs import Stalled
 from checker.engine.simulation.shortening import repeat, reproduce
 from checker.lang.model import Model, TooManyValues
@@ -32,7 +32,7 @@ class Bounds:
     model: Model[Any]
     uses: Mapping[str, Use]
 
-    def is_artefact(self, instance: Instance, violation: Violated) -> bool:
+    def is_artefact(self, instance: SimulatedModel, violation: Violated) -> bool:
         """True if a property has failed only because the run has outgrown even the lifted bounds."""
         if not exceeds_types(instance.declaration, violation.trace[-2:]):
             return False
@@ -41,7 +41,7 @@ class Bounds:
             return reproduce(wider, violation.name, (), violation.trace) is None
         return False
 
-    def is_stuck_anyway(self, instance: Instance, stalled: Stalled) -> bool:
+    def is_stuck_anyway(self, instance: SimulatedModel, stalled: Stalled) -> bool:
         """False if a bound that is used up may be the cause of a stall."""
         (progress, trace), wider = stalled, self._widen(instance)
         other = self._vary(instance, wider)
@@ -50,16 +50,16 @@ class Bounds:
         except Violated:
             return False
 
-    def _widen(self, instance: Instance) -> dict[str, int]:
+    def _widen(self, instance: SimulatedModel) -> dict[str, int]:
         """Return ten times the bounds."""
         names = [name for name, use in self.uses.items() if use is Use.STATE or name == "requests"]
         return {name: 10 * getattr(instance.model, name) for name in names}
 
-    def _vary(self, instance: Instance, constants: Mapping[str, int]) -> Instance:
+    def _vary(self, instance: SimulatedModel, constants: Mapping[str, int]) -> SimulatedModel:
         """Return an instance with other constants, which need not be within their types."""
         model = (
             raise_bounds(instance.declaration.model, tuple(constants.items())) or instance.declaration.model
         )
-        other = Instance(evolve(instance.declaration, model=model), ())
+        other = SimulatedModel(evolve(instance.declaration, model=model), ())
         other.poll, other.spare_commands = instance.poll, instance.spare_commands
         return other

@@ -21,7 +21,7 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.behaviour import format_steps
 from checker.engine.search.bounds import bound_text
 from checker.engine.search.options import CheckOptions
-from checker.engine.simulation.cluster import RAISES, Instance, Trace, Violated
+from checker.engine.simulation.cluster import RAISES, SimulatedModel, Trace, Violated
 from checker.engine.simulation.ending import FAIR, SCHEDULES
 from checker.engine.simulation.progress import Progress, Stall
 from checker.engine.simulation.shortening import mark_losses, repeat, reproduce, shorten
@@ -65,14 +65,14 @@ class Reporter:
     """
 
     model: Model[Any]
-    instance: Instance
+    instance: SimulatedModel
     least: Mapping[str, int]
     free: Collection[str]
     options: CheckOptions
     shortens: bool = True
 
     def _shorten(
-        self, instance: Instance, trace: Trace, attempt: Callable[[Trace, Trace], Trace | None]
+        self, instance: SimulatedModel, trace: Trace, attempt: Callable[[Trace, Trace], Trace | None]
     ) -> Trace:
         return shorten(instance, trace, attempt) if self.shortens else trace
 
@@ -133,7 +133,7 @@ class Reporter:
                 return progress.check(instance, start)
             return None
 
-        def follow(other: Instance, steps: Trace) -> Trace | None:
+        def follow(other: SimulatedModel, steps: Trace) -> Trace | None:
             with suppress(Violated):
                 return trace if len(trace := repeat(other, (), steps)) == len(steps) else None
             return None
@@ -235,7 +235,10 @@ class Reporter:
 
 
 def fit_constants(
-    instance: Instance, trace: Trace, least: Mapping[str, int], attempt: Callable[[Instance], Trace | None]
+    instance: SimulatedModel,
+    trace: Trace,
+    least: Mapping[str, int],
+    attempt: Callable[[SimulatedModel], Trace | None],
 ) -> tuple[Model[Any], Trace]:
     """Lower constants towards `least` while `attempt` still gives a trace within the types. Raises Unconfirmed."""
     guesses = _observe(trace)
@@ -247,7 +250,7 @@ def fit_constants(
             declaration = lowered and declare_written(lowered, guesses)
         except (CallError, SpecError):
             return None
-        steps = declaration and declaration.guard.call(attempt, Instance(declaration, properties))
+        steps = declaration and declaration.guard.call(attempt, SimulatedModel(declaration, properties))
         return steps if declaration and steps and not _find_fault(declaration, steps) else None
 
     if (fault := _find_fault(declare_written(model, guesses), trace)) is not None and fault.bound:

@@ -34,7 +34,7 @@ from checker.checking.plan.simulated_traces import Reporter, Unconfirmed
 from checker.engine.search.budget import INTERRUPTED
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
-from checker.engine.simulation.cluster import MAX_IN_FLIGHT, MAX_VALUES, RAISES, Instance, Violated
+from checker.engine.simulation.cluster import MAX_IN_FLIGHT, MAX_VALUES, RAISES, SimulatedModel, Violated
 from checker.engine.simulation.in_place import can_run_in_place
 from checker.engine.simulation.runs import Runs, Stalled
 from checker.frontend.declared import Property
@@ -297,12 +297,12 @@ class Simulation:
         other = self._instantiate(duplicating) if duplicating else instance
         return Runs(instance, other, goals, lemmas, in_place=self._in_place)
 
-    def _instantiate(self, model: Model[Any]) -> Instance:
+    def _instantiate(self, model: Model[Any]) -> SimulatedModel:
         declaration = declare_written(model, deepcopy(guesses_for(type(model), constants_of(self._model))))
         properties = (
             each for each in (*declaration.properties, *declaration.lemmas) if each.kind != "sometimes"
         )
-        instance = Instance(declaration, [each for each in properties if each.name in self._names])
+        instance = SimulatedModel(declaration, [each for each in properties if each.name in self._names])
         instance.poll = self._poll
         return instance
 

@@ -17,7 +17,7 @@ from checker.engine.asyncio.fairness import Obligations
 from checker.engine.asyncio.faults import read_budgets, read_pauses
 from checker.engine.asyncio.horizon import is_stopped_by_horizon
 from checker.engine.asyncio.interpreter import require_known_interpreter
-from checker.engine.asyncio.run import Instance
+from checker.engine.asyncio.run import ProcessCopy
 from checker.engine.asyncio.shared_state import Layout
 from checker.engine.asyncio.snapshots import freeze, thaw
 from checker.engine.asyncio.tables import Argument, Configuration, Label, Tables
@@ -235,7 +235,7 @@ def can_count_as_end(tables: Tables, state: Configuration) -> bool:
     return all(not spent or number in tables.mover.expired for number, spent in enumerate(state[1]))
 
 
-def _list_instances(model: Any, marked: Marked) -> list[Instance]:
+def _list_instances(model: Any, marked: Marked) -> list[ProcessCopy]:
     copies = []
     for name, (function, role) in marked.items():
         if role.kind == "process":
@@ -249,7 +249,7 @@ def _list_instances(model: Any, marked: Marked) -> list[Instance]:
         return show(identity[0]) if is_clear else f"{name}({show(identity[0])})" if identity else name
 
     return [
-        Instance(name, me, title(name, me), role.restart, role.daemon, _find_driver(marked[name][0]))
+        ProcessCopy(name, me, title(name, me), role.restart, role.daemon, _find_driver(marked[name][0]))
         for name, me, role in copies
     ]
 

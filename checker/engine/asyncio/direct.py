@@ -33,7 +33,7 @@ from checker.lang.processes import limit_sink, report_limit, scheduler, serving
 from checker.lang.thawed import Iteration
 
 
-class Outcome(NamedTuple):
+class AtomicResult(NamedTuple):
     """One result of an atomic function, with what it has changed and chosen."""
 
     result: Any
@@ -59,15 +59,15 @@ class Atomic:
     ) -> None:
         self._context, self._function, self._written = context, function, written
         self._is_reader, self._is_external = reader, external
-        self._memo: Memo[tuple[Outcome, ...]] = Memo()
+        self._memo: Memo[tuple[AtomicResult, ...]] = Memo()
         self.caller: Location | None = None
         """The line that a warning of a service names."""
 
-    def run(self, view: View) -> tuple[Outcome, ...]:
+    def run(self, view: View) -> tuple[AtomicResult, ...]:
         """Return the distinct outcomes in a view. There are none if the function is blocked."""
         if (outcomes := self._memo.get(view)) is not None:
             return outcomes
-        context, distinct = self._context, dict[Any, Outcome]()
+        context, distinct = self._context, dict[Any, AtomicResult]()
         reads = {context.layout.heap} if context.facts.sharing and not self._is_external else set()
         for script in list_scripts():
             step = make_step(context, view, script)
@@ -83,7 +83,7 @@ class Atomic:
                     context.warn_of_order(step.order_site)
         return self._memo.put(view, frozenset(reads), tuple(distinct.values()))
 
-    def _attempt(self, step: ProcessStep, view: View) -> Outcome | None:
+    def _attempt(self, step: ProcessStep, view: View) -> AtomicResult | None:
         scheduler.set(step)
         limit_sink.set(partial(self._context.warn_of_call, self.caller))
         try:
@@ -117,7 +117,7 @@ class Atomic:
             )
         if live := layout.live.intersection(changed):
             raise self._error("process/global", f"changes `s.{min(live)}`", "Let a process make this change.")
-        return Outcome(result, writes, replaced, tuple(step.notes))
+        return AtomicResult(result, writes, replaced, tuple(step.notes))
 
     @contextmanager
     def _entered(self, step: ProcessStep, view: View) -> Iterator[None]:

@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 from attrs import define
 
 from checker.engine.asyncio.context import Context
-from checker.engine.asyncio.direct import Call, Outcome
+from checker.engine.asyncio.direct import AtomicResult, Call
 from checker.engine.asyncio.faults import FaultBudget
 from checker.engine.asyncio.loop import WaitKind
 from checker.engine.asyncio.rows import Heap, Origin, Row, Waiting, Writes
@@ -223,7 +223,7 @@ class Mover:
     def _view_of(self, move: Move) -> View:
         return *move.view, frozenset(), move.local.heap if self._context.facts.sharing else None
 
-    def _answer(self, move: Move, index: int, outcome: Outcome, reply: Reply, part: Part) -> Move:
+    def _answer(self, move: Move, index: int, outcome: AtomicResult, reply: Reply, part: Part) -> Move:
         local = move.local
         assert part.call is not None
         if reply.is_error:

@@ -15,7 +15,7 @@ from attrs import define, field
 from checker.engine.asyncio.context import Context
 from checker.engine.asyncio.loop import Wait, WaitKind
 from checker.engine.asyncio.ranking import measure_ranks
-from checker.engine.asyncio.run import Event, Instance, Progress, Request, Run, describe_stack
+from checker.engine.asyncio.run import Event, ProcessCopy, Progress, Request, Run, describe_stack
 from checker.engine.asyncio.shared_state import Memo, Value, View
 from checker.engine.asyncio.snapshots import Path, Unstorable
 from checker.engine.asyncio.step import Blocked, Script, list_scripts
@@ -168,7 +168,7 @@ class Row(NamedTuple):
 class Machine:
     """The processes that share one heap. A position may recur `max_repeats` times without a fall of any rank."""
 
-    def __init__(self, context: Context, instances: Mapping[int, Instance], max_repeats: int) -> None:
+    def __init__(self, context: Context, instances: Mapping[int, ProcessCopy], max_repeats: int) -> None:
         self.context, self.instances, self.max_repeats = context, instances, max_repeats
         self.work = 0
         """The cost of all reruns so far, in steps."""

@@ -61,7 +61,7 @@ MAX_SHOWN_LOCALS = 100
 
 
 @frozen
-class Instance:
+class ProcessCopy:
     """One running copy of a process. `identity` is empty, or holds its `me`."""
 
     process: str
@@ -69,7 +69,7 @@ class Instance:
     name: str
     restart: bool
     daemon: bool
-    driver: Callable[[Run, Instance], Coroutine[Any, Any, None]] | None = None
+    driver: Callable[[Run, ProcessCopy], Coroutine[Any, Any, None]] | None = None
     """The coroutine that stands for a process that is a plain `def`."""
 
 
@@ -128,7 +128,7 @@ class Run(ProcessStep):
     """
 
     def __init__(
-        self, context: Context, instances: Mapping[int, Instance], seeds: Mapping[str, Any], start: int = 0
+        self, context: Context, instances: Mapping[int, ProcessCopy], seeds: Mapping[str, Any], start: int = 0
     ) -> None:
         super().__init__(context)
         self.own_time = Time(start)

@@ -16,7 +16,7 @@ from checker.engine.asyncio.direct import Atomic, make_step
 from checker.engine.asyncio.faults import FaultBudget
 from checker.engine.asyncio.moves import Local, Move, Mover, Part, Spent, apply_writes
 from checker.engine.asyncio.rows import Machine
-from checker.engine.asyncio.run import Instance
+from checker.engine.asyncio.run import ProcessCopy
 from checker.engine.asyncio.shared_state import SPENT, Time, Value, View, fill_keys
 from checker.engine.asyncio.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
 from checker.engine.asyncio.step import Script
@@ -82,7 +82,7 @@ class Tables:
     def __init__(
         self,
         context: Context,
-        instances: Sequence[Instance],
+        instances: Sequence[ProcessCopy],
         budgets: Sequence[FaultBudget],
         initial: Sequence[Action],
         actions: Sequence[Action],

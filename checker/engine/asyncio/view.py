@@ -7,9 +7,9 @@ from typing import Any
 
 from checker.engine.asyncio.rows import Status
 from checker.engine.asyncio.tables import Configuration, Tables
-from checker.frontend.display.process_view import Instance, ProcessView, format_place, quote
+from checker.frontend.display.process_view import ProcessView, ShownProcess, format_place, quote
 from checker.frontend.display.show import show
-from checker.frontend.lowering.lowered import Outcome, Process, ProcessStep
+from checker.frontend.lowering.lowered import Process, ProcessStep, Resumption
 from checker.lang.types import ANY, RecordType
 
 
@@ -35,11 +35,11 @@ class TabulatedView(ProcessView):
         }
         self.lowering, self.awaits = None, {}
         self.instances = tuple(
-            Instance(processes[each.process], each.identity, each.name) for each in tables.instances
+            ShownProcess(processes[each.process], each.identity, each.name) for each in tables.instances
         )
         self.steps = {
             name: ProcessStep(
-                processes.get(name) or processes[name.removesuffix("_fault")], None, Outcome.NORMAL
+                processes.get(name) or processes[name.removesuffix("_fault")], None, Resumption.NORMAL
             )
             for name in tables.action_names[len(tables.actions) :]
         }
@@ -51,11 +51,11 @@ class TabulatedView(ProcessView):
         """Return the shared state."""
         return self._tables.show_state(state) if isinstance(state, Configuration) else state
 
-    def frames(self, instance: Instance, state: Any) -> Iterator[tuple[str, Any]]:
+    def frames(self, instance: ShownProcess, state: Any) -> Iterator[tuple[str, Any]]:
         """Yield nothing: a heap has no frames that are values."""
         return iter(())
 
-    def status_of(self, instance: Instance, state: Configuration) -> Status:
+    def status_of(self, instance: ShownProcess, state: Configuration) -> Status:
         """Return what an instance is doing."""
         member = self.instances.index(instance)
         return self._tables.local_of(state, member).heap.statuses[member]
@@ -66,7 +66,7 @@ class TabulatedView(ProcessView):
         failures = ((each, status.failure or status.unretrieved) for each, status in statuses)
         return [f"{each.name} has failed: {failure}" for each, failure in failures if failure]
 
-    def whereabouts(self, state: Any, instances: Sequence[Instance] = ()) -> list[str]:
+    def whereabouts(self, state: Any, instances: Sequence[ShownProcess] = ()) -> list[str]:
         """Say where some instances are, by default all, and where their tasks are."""
         lines = []
         for instance in instances or self.instances:
@@ -76,11 +76,11 @@ class TabulatedView(ProcessView):
             lines += [f"{instance.name} {own}", *(f"a task of {instance.name} {wait}" for wait in waits)]
         return lines
 
-    def instance_of(self, step: ProcessStep, arguments: Sequence[Any]) -> Instance:
+    def instance_of(self, step: ProcessStep, arguments: Sequence[Any]) -> ShownProcess:
         """Return the instance that takes a step."""
         own = (each for each in self.instances if each.process == step.process)
         fitting = (each for each in own if [*map(show, each.identity)] == [*arguments[: len(each.identity)]])
-        return next(fitting, Instance(step.process, (), step.process.name))
+        return next(fitting, ShownProcess(step.process, (), step.process.name))
 
     def title(self, action: str) -> str:
         """Name an action in a sentence."""

@@ -19,7 +19,7 @@ from checker.engine.native.audit import Audit
 from checker.engine.native.compiled_model import NativeModel, NativeSymmetry
 from checker.engine.native.host import Definition, Host, Predicates, masks
 from checker.engine.native.library import Counts, Options, Order, Progress, Reason, SearchHandle, Status
-from checker.engine.native.outcome import Outcome
+from checker.engine.native.outcome import ResultReader
 from checker.engine.search.budget import INTERRUPTED, Meter, out_of_depth, out_of_memory, out_of_states
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import Checks
@@ -111,7 +111,9 @@ class NativeSearch:
         seconds = time.monotonic() - began
         if self._reason() in (Reason.EXHAUSTED, Reason.VIOLATED):
             audit.complete()
-        return self._exploration(Outcome(self.running, self.host, symmetry, self.meter), stopped, seconds)
+        return self._exploration(
+            ResultReader(self.running, self.host, symmetry, self.meter), stopped, seconds
+        )
 
     def replay_escapes(self) -> None:
         """Walk at random in generated code, and run in CPython the actions that escape. May raise Outgrown.
@@ -210,7 +212,7 @@ class NativeSearch:
             self.on_poll()
         return reason
 
-    def _exploration(self, outcome: Outcome, stopped: Diagnostic | None, seconds: float) -> Exploration:
+    def _exploration(self, outcome: ResultReader, stopped: Diagnostic | None, seconds: float) -> Exploration:
         reason, counts = self._reason(), self.running.counts()
         if reason is Reason.INITIAL_ESCAPED:
             raise self._cannot_start()

@@ -29,7 +29,7 @@ GRACE_S = 1.0
 
 
 @define
-class Outcome:
+class ResultReader:
     """Reads the results of one finished search."""
 
     running: SearchHandle

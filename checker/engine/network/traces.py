@@ -19,7 +19,7 @@ from attrs import Factory, define
 from checker.engine.network.transitions import Cause
 from checker.engine.search.behaviour import list_runs
 from checker.engine.search.system import OutOfBudget
-from checker.engine.tables.system import Outcome, Place, State, Transitions, decode_event, receiver_of
+from checker.engine.tables.system import EncodedStep, Place, State, Transitions, decode_event, receiver_of
 
 MAX_ATTEMPTS = 2_000
 """Maximum number of shorter traces to try."""
@@ -47,7 +47,7 @@ class Point(NamedTuple):
     state: State
     sent: frozenset[int]
     event: int = 0
-    outcome: Outcome = ()
+    outcome: EncodedStep = ()
     place: Place = Place.INSIDE
 
 
@@ -109,14 +109,14 @@ class Scheduler:
 
     # -- following a trace --
 
-    def follow(self, steps: Sequence[tuple[int, Outcome]]) -> Trace | None:
+    def follow(self, steps: Sequence[tuple[int, EncodedStep]]) -> Trace | None:
         """Return the points of a candidate up to the first that is a goal; None if there is none."""
         start = self._start
         if self._is_goal(start.state, start.state, Place.INSIDE):
             return (start,)
         return self._continue((start,), steps)
 
-    def _continue(self, prefix: Trace, steps: Sequence[tuple[int, Outcome]]) -> Trace | None:
+    def _continue(self, prefix: Trace, steps: Sequence[tuple[int, EncodedStep]]) -> Trace | None:
         """Follow a few alternatives at a time, and skip the steps that are not possible."""
         traces = [prefix]
         for event, outcome in steps:
@@ -136,7 +136,7 @@ class Scheduler:
 
     def _list_sending_steps(
         self, locals_: Sequence[int], sent: frozenset[int], node: int
-    ) -> Iterator[tuple[int, Outcome]]:
+    ) -> Iterator[tuple[int, EncodedStep]]:
         local = locals_[node]
         for event in self._list_events(locals_, sent, node):
             for outcome in self._tables.step(local, event):
@@ -152,7 +152,7 @@ class Scheduler:
             pending |= {receiver_of(message) for message in new}
         return sent
 
-    def _list_successors(self, point: Point, event: int, wanted: Outcome) -> list[Point]:
+    def _list_successors(self, point: Point, event: int, wanted: EncodedStep) -> list[Point]:
         """Take a step again, or else those with similar events: without an election, messages have lower terms."""
         locals_, node, points = point.state.locals, receiver_of(event), []
         events = self._list_events(locals_, point.sent, node)
@@ -167,14 +167,14 @@ class Scheduler:
                     points.append(Point(state, point.sent, other, outcome, place))
         return points
 
-    def _advance(self, state: State, node: int, outcome: Outcome) -> tuple[Place, State]:
+    def _advance(self, state: State, node: int, outcome: EncodedStep) -> tuple[Place, State]:
         place, shared = self._apply(state.shared, outcome[1])
         return place, State((*state.locals[:node], outcome[0], *state.locals[node + 1 :]), shared)
 
     def walk(self, random: Random) -> Trace | None:
         """Take random steps that deliver each copy of a message at most once. Return their trace if it meets a goal."""
         tables, state, in_flight = self._tables, self._start.state, list(self._messages)
-        steps: list[tuple[int, Outcome]] = []
+        steps: list[tuple[int, EncodedStep]] = []
         while len(steps) < WALK_LENGTH:
             self._poll()
             events = [*in_flight, *(event for local in state.locals for event in tables.list_events(local))]
@@ -287,7 +287,7 @@ class _Supply:
     def __init__(
         self,
         trace: Trace,
-        list_sending_steps: Callable[[Point, int], Iterator[tuple[int, Outcome]]],
+        list_sending_steps: Callable[[Point, int], Iterator[tuple[int, EncodedStep]]],
         is_message: Callable[[int], bool],
     ) -> None:
         self._trace, self._list_sending_steps, self._is_message = trace, list_sending_steps, is_message
@@ -328,5 +328,5 @@ def _list_inbox(sent: frozenset[int], node: int) -> list[int]:
     return sorted([message for message in sent if receiver_of(message) == node])
 
 
-def _steps_of(points: Sequence[Point]) -> list[tuple[int, Outcome]]:
+def _steps_of(points: Sequence[Point]) -> list[tuple[int, EncodedStep]]:
     return [(point.event, point.outcome) for point in points]

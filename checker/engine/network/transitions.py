@@ -32,7 +32,7 @@ from checker.engine.tables.system import (
     GUARDED,
     MAX_NODES,
     Domain,
-    Outcome,
+    EncodedStep,
     Place,
     Shared,
     State,
@@ -424,7 +424,7 @@ class ClusterTransitions:
 
     # -- rows. They may run the spec only through `_find_result` and `find_effect`, whose calls are audited. --
 
-    def step(self, local: int, event: int) -> Sequence[Outcome]:
+    def step(self, local: int, event: int) -> Sequence[EncodedStep]:
         """See `Transitions`. An outcome that does nothing is omitted."""
         return self._find_row(local, (event >> 8) - 1)
 
@@ -434,7 +434,7 @@ class ClusterTransitions:
             self.shared.apply(shared, self._effects.values[effect >> 2]) if effect else (Place.INSIDE, shared)
         )
 
-    def _compute_row(self, local: int, event: int) -> Sequence[Outcome]:
+    def _compute_row(self, local: int, event: int) -> Sequence[EncodedStep]:
         cause, me, _, content = self._events.values[event]
         number, timers, is_down, is_waiting = self._locals.values[local]
         effect = _NOTHING
@@ -490,7 +490,9 @@ class ClusterTransitions:
         idle = self.shared.find_effect(before, before) if may_skip else _NOTHING
         return Effect(change.added - idle.added, change.removed - idle.removed, change.edge, *effect[3:])
 
-    def _finish_step(self, node: int, timers: frozenset[Any], effect: Effect, outputs: int) -> list[Outcome]:
+    def _finish_step(
+        self, node: int, timers: frozenset[Any], effect: Effect, outputs: int
+    ) -> list[EncodedStep]:
         sends, values, started, cancelled, excess = self._outputs.values[outputs]
         me, effects = self._nodes.values[node][0], [effect]  # the last effect delivers every reply
         for count in range(1, len(values) + 1):
@@ -513,7 +515,7 @@ class ClusterTransitions:
 
     def _list_outcomes(
         self, target: int, effect: Effect, sends: Sequence[int], excess: BoundReached | None
-    ) -> list[Outcome]:
+    ) -> list[EncodedStep]:
         """A message that exceeds its type, as `excess` says, is lost in one outcome and ends the behaviour in another."""
         bound = self._find_excess(target)
         row = [] if bound else [(target, 0 if effect is _NOTHING else self._number_effect(effect), *sends)]

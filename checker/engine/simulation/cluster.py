@@ -86,7 +86,7 @@ class Flooded(Exception):
     """More than `MAX_IN_FLIGHT` messages are in flight."""
 
 
-class Instance:
+class SimulatedModel:
     """A cluster with given constants, and the properties to check. `steps` counts the calls of its actions.
 
     If it `drops_errors`, a step that raises is not taken, as on a running node. `poll` may raise to end a run.
@@ -117,10 +117,12 @@ class Instance:
         self._calls, self._costs = 0, Counter[str]()
         self._install_hooks()
 
-    def focus(self, name: str, properties: Sequence[Property]) -> Instance:
+    def focus(self, name: str, properties: Sequence[Property]) -> SimulatedModel:
         """Return a copy that looks for one finding: a violation of one of the properties, or an exception."""
         is_error = name.startswith(RAISES)
-        focused = Instance(self.declaration, [prop for prop in properties if is_error or prop.name == name])
+        focused = SimulatedModel(
+            self.declaration, [prop for prop in properties if is_error or prop.name == name]
+        )
         focused.drops_errors, focused.spare_commands = not is_error, self.spare_commands
         return focused
 
@@ -283,7 +285,7 @@ class ClusterNodes:
     It stays within the boundary unless it `may_leave`. After that, properties are no longer checked.
     """
 
-    def __init__(self, instance: Instance, trace: Sequence[Taken], requests: int = 0) -> None:
+    def __init__(self, instance: SimulatedModel, trace: Sequence[Taken], requests: int = 0) -> None:
         self.instance, self.trace, self.world = instance, list(trace), trace[-1].world
         self.names = list(self.world.nodes)
         self.size, self.requests = len(self.names), requests

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 import attrs
 
-from checker.engine.simulation.cluster import Instance
+from checker.engine.simulation.cluster import SimulatedModel
 from checker.frontend.reader import declare_written
 from checker.lang.cluster import Cluster
 from checker.lang.node_class import BaseNode
@@ -28,7 +28,7 @@ def make_room_to_start(model: T) -> T:
     if any("max_in_flight" in vars(base) for base in cls.__mro__[: cls.__mro__.index(Cluster)]):
         return model
     with suppress(Exception):  # the search reports a mistake in the spec
-        instance = Instance(declaration := declare_written(cluster), ())
+        instance = SimulatedModel(declaration := declare_written(cluster), ())
         world = declaration.guard.call(instance.start, Random(0))[0].world
         if (sent := world.in_flight.total()) > cluster.max_in_flight:
             return attrs.evolve(cluster, max_in_flight=min(sent + len(world.nodes) - 1, MAX_CAPACITY))  # type: ignore[no-any-return]

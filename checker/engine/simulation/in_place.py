@@ -29,7 +29,7 @@ from checker.engine.simulation.cluster import (
     RESTART,
     ClusterNodes,
     Flooded,
-    Instance,
+    SimulatedModel,
     Taken,
     Violated,
     list_in_flight,
@@ -79,7 +79,7 @@ def can_run_in_place(model: object) -> bool:
 class Watch:
     """What the runs of an instance must evaluate, and which attributes that code may read."""
 
-    def __init__(self, instance: Instance) -> None:
+    def __init__(self, instance: SimulatedModel) -> None:
         declaration = instance.declaration
         cls: Any = type(declaration.model)
         invariants = [as_written(x.function) for x in instance.properties if x.kind != "step"]
@@ -117,7 +117,7 @@ class InPlaceNodes:
     _operations: Any
 
     def __init__(
-        self, instance: Instance, watch: Watch, first: Taken, random: Random, *, is_haunted: bool
+        self, instance: SimulatedModel, watch: Watch, first: Taken, random: Random, *, is_haunted: bool
     ) -> None:
         assert instance.runners is not None
         self._instance, self._watch, self._first, self._random = instance, watch, first, random

@@ -23,7 +23,7 @@ from checker.engine.simulation.cluster import (
     RESTART,
     ClusterNodes,
     Flooded,
-    Instance,
+    SimulatedModel,
     Taken,
     list_in_flight,
 )
@@ -74,7 +74,7 @@ class Progress:
         ]()  # how often each node has been asked in vain, for each goal
 
     def check(
-        self, instance: Instance, trace: Sequence[Taken], schedules: Sequence[Schedule] = SCHEDULES
+        self, instance: SimulatedModel, trace: Sequence[Taken], schedules: Sequence[Schedule] = SCHEDULES
     ) -> Stall | None:
         """Return a stall if every schedule fails. Raises Violated."""
         failed = []

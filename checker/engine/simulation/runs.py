@@ -22,7 +22,7 @@ from random import Random
 from typing import NamedTuple
 
 from checker.engine.simulation.calm import CalmRun, SplitRun
-from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Instance, Trace, Violated
+from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, SimulatedModel, Trace, Violated
 from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
 from checker.engine.simulation.scheduler import (
@@ -84,8 +84,8 @@ class Runs:
 
     def __init__(
         self,
-        instance: Instance,
-        duplicating: Instance,
+        instance: SimulatedModel,
+        duplicating: SimulatedModel,
         goals: Mapping[str, Goal],
         lemmas: Sequence[Property],
         *,
@@ -158,7 +158,7 @@ class Runs:
 
     def _play_in_place(
         self,
-        instance: Instance,
+        instance: SimulatedModel,
         start: Trace,
         play: Callable[[Nodes], None],
         random: Random,
@@ -176,7 +176,7 @@ class Runs:
 
     def _finish(
         self,
-        instance: Instance,
+        instance: SimulatedModel,
         start: Trace,
         nodes: InPlaceNodes,
         play: Callable[[Nodes], None],
@@ -193,7 +193,7 @@ class Runs:
             cost = nodes.calls + nodes.offers // OFFERS_PER_STEP
             self._in_place_steps += max(least, cost) + instance.steps - steps
 
-    def _follow_up(self, instance: Instance, violation: Violated, random: Random) -> Violated | None:
+    def _follow_up(self, instance: SimulatedModel, violation: Violated, random: Random) -> Violated | None:
         """Return a violation if it is real. After an exception, look for one nearby."""
         try:
             if violation.name.startswith(RAISES):
@@ -212,7 +212,7 @@ class Runs:
             violation = nearby
         return self._make_real(instance, violation, instance.properties)
 
-    def _branch_before_error(self, instance: Instance, trace: Trace, random: Random) -> None:
+    def _branch_before_error(self, instance: SimulatedModel, trace: Trace, random: Random) -> None:
         """The node whose step has raised is in a state that nobody expected, so it drives the runs in place."""
         if self._watch is None:
             _branch(instance, trace[:-1], ERROR_BRANCHES, random)
@@ -241,7 +241,7 @@ class Runs:
         self._excuses += 1
 
     def _play(
-        self, instance: Instance, random: Random, styles: Sequence[Style], *, has_ending: bool
+        self, instance: SimulatedModel, random: Random, styles: Sequence[Style], *, has_ending: bool
     ) -> Stalled | None:
         if not (start := instance.start(random)):
             return None
@@ -277,7 +277,7 @@ class Runs:
                 return
 
     def _make_real(
-        self, instance: Instance, violation: Violated, properties: Sequence[Property]
+        self, instance: SimulatedModel, violation: Violated, properties: Sequence[Property]
     ) -> Violated | None:
         if instance is self.instance:
             return violation
@@ -287,7 +287,7 @@ class Runs:
         return Violated(violation.name, trace) if trace else None
 
 
-def _branch(instance: Instance, trace: Trace, count: int, random: Random) -> None:
+def _branch(instance: SimulatedModel, trace: Trace, count: int, random: Random) -> None:
     for _ in range(count):
         with suppress(Flooded):
             Run(ClusterNodes(instance, trace, instance.model.requests), random).play(TURNS[:1])

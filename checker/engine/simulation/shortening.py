@@ -17,7 +17,7 @@ from checker.engine.simulation.cluster import (
     REQUEST,
     RESTART,
     ClusterNodes,
-    Instance,
+    SimulatedModel,
     Taken,
     Trace,
     Violated,
@@ -40,7 +40,7 @@ _EVENTS: dict[str, Callable[..., Any]] = {
 }
 
 
-def repeat(instance: Instance, prefix: Trace, steps: Trace) -> list[Taken]:
+def repeat(instance: SimulatedModel, prefix: Trace, steps: Trace) -> list[Taken]:
     """Take those of `steps` that are possible after `prefix`, or similar ones. Raises Violated.
 
     Without a prefix, the first step must be an initial one.
@@ -74,7 +74,7 @@ def _deliver(nodes: ClusterNodes, action: str, packet: Any) -> None:
         nodes.take(action if nodes.is_duplicating else DELIVER, packet)
 
 
-def shorten(instance: Instance, trace: Trace, attempt: Callable[[Trace, Trace], Trace | None]) -> Trace:
+def shorten(instance: SimulatedModel, trace: Trace, attempt: Callable[[Trace, Trace], Trace | None]) -> Trace:
     """Drop runs of steps, from long runs to single steps.
 
     `attempt` gets a prefix and further steps, and returns the trace that they give if it still fails.
@@ -95,7 +95,7 @@ def shorten(instance: Instance, trace: Trace, attempt: Callable[[Trace, Trace], 
     return trace
 
 
-def reproduce(instance: Instance, name: str, prefix: Trace, steps: Trace) -> Trace | None:
+def reproduce(instance: SimulatedModel, name: str, prefix: Trace, steps: Trace) -> Trace | None:
     """Return the trace up to its violation, if that is one of the named property."""
     try:
         repeat(instance, prefix, steps)
@@ -104,7 +104,7 @@ def reproduce(instance: Instance, name: str, prefix: Trace, steps: Trace) -> Tra
     return None
 
 
-def drop_duplicates(duplicating: Instance, real: Instance, violation: Violated) -> Trace | None:
+def drop_duplicates(duplicating: SimulatedModel, real: SimulatedModel, violation: Violated) -> Trace | None:
     """Turn a counterexample with duplicates into one without, if each message that arrives twice can be sent twice."""
     attempt = partial(reproduce, duplicating, violation.name)
     trace = attempt((), violation.trace)
@@ -142,7 +142,7 @@ class _Sent(NamedTuple):
     packet: Any
 
 
-def mark_losses(instance: Instance, trace: Trace) -> Trace:
+def mark_losses(instance: SimulatedModel, trace: Trace) -> Trace:
     """Return steps in which each message that never arrives is lost when it is sent, if the network is lossy."""
     if LOSE not in instance.known:
         return trace

@@ -25,8 +25,8 @@ from checker.engine.tables.system import (
     MAX_NODES,
     MAX_SENDS,
     Admission,
+    EncodedStep,
     Network,
-    Outcome,
     Properties,
     State,
     Transitions,
@@ -100,7 +100,7 @@ class Candidate:
     property: int
     initial: int
     permutations: Sequence[int]
-    steps: Sequence[tuple[int, Outcome]]
+    steps: Sequence[tuple[int, EncodedStep]]
     losses: Sequence[Sequence[int]] = ()
 
 
@@ -301,7 +301,7 @@ def _read_counted(words: _Words, at: int) -> tuple[tuple[int, ...], int]:
     return tuple(words[at + 1 : end]), end
 
 
-def _read_steps(words: _Words) -> tuple[list[tuple[int, Outcome]], _Words]:
+def _read_steps(words: _Words) -> tuple[list[tuple[int, EncodedStep]], _Words]:
     """Return the steps of a candidate, and the words after them."""
     steps, at = [], 1
     while (event := words[at]) != _NONE:

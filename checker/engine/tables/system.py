@@ -40,7 +40,7 @@ FAILURES = 0
 
 Shared = tuple[int, ...]
 
-Outcome = tuple[int, ...]
+EncodedStep = tuple[int, ...]
 """The next local state, the effect, and the messages. For the unbounded network, the messages are sorted."""
 
 Usage = int
@@ -173,7 +173,7 @@ class Transitions(Protocol):
     def list_events(self, local: int) -> Sequence[int]:
         """Return the events that need no message."""
 
-    def step(self, local: int, event: int) -> Sequence[Outcome]:
+    def step(self, local: int, event: int) -> Sequence[EncodedStep]:
         """Return the possible results of an event. The pair may be unreachable, so an error is an effect that fails.
 
         Without an outcome the event does nothing, but consumes its message. A disabled effect makes the message wait.

@@ -19,8 +19,8 @@ That assumes three things:
 
 A violation depends on none of this: it is reported only after the lasso has been replayed with the spec's own functions,
 and direct evaluation has shown that it is fair and falsifies the claim. A pass has no such check. So in
-tests/engine/temporal, test_twin.py compares the search with an independent tableau on random models and formulas,
-test_native_twin.py does so for the search in C, and test_symmetry.py compares verdicts with and without symmetry.
+tests/engine/temporal, test_oracle.py compares the search with an independent tableau on random models and formulas,
+test_native_oracle.py does so for the search in C, and test_symmetry.py compares verdicts with and without symmetry.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ from checker.engine.temporal.graph import Constraint
 from checker.engine.temporal.lasso import Lasso
 from checker.frontend.declared import Action, Declaration
 from checker.frontend.display.show import show
-from checker.frontend.lowering.lowered import Outcome, lowering_of
+from checker.frontend.lowering.lowered import Resumption, lowering_of
 from checker.frontend.parameters import Parameter
 from checker.lang.temporal import Pattern, Strength, Taken
 from checker.lang.types import BoolType, EnumType, SortType
@@ -76,7 +76,9 @@ def candidates(
         elif step is None and not action.fault:
             offered.append(Candidate(action.name, f"`{action.name}`", (number,), size))
             groups[action.name] = [action if tabulation is None else written or action]
-        elif step is not None and not action.fault and step.outcome in (Outcome.NORMAL, Outcome.EXPIRES):
+        elif (
+            step is not None and not action.fault and step.outcome in (Resumption.NORMAL, Resumption.EXPIRES)
+        ):
             groups.setdefault(step.process.name, []).append(action)
     added = 0
     for name, actions in groups.items():

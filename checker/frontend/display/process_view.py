@@ -20,9 +20,9 @@ from checker.frontend.lowering.lowered import (
     Await,
     Local,
     Lowering,
-    Outcome,
     Process,
     ProcessStep,
+    Resumption,
     lowering_of,
 )
 from checker.frontend.traversal import reach
@@ -33,12 +33,12 @@ from checker.lang.types import MapType, RecordType
 from checker.lang.values import Map, Sort
 
 FAULTS = {
-    Outcome.LOST: "timeout before the effect",
-    Outcome.UNANSWERED: "timeout after the effect",
-    Outcome.EXPIRES: "the timeout expires",
-    Outcome.LATE: "late effect",
-    Outcome.DROPPED: "a late call is dropped",
-    Outcome.CRASH: "crashes",
+    Resumption.LOST: "timeout before the effect",
+    Resumption.UNANSWERED: "timeout after the effect",
+    Resumption.EXPIRES: "the timeout expires",
+    Resumption.LATE: "late effect",
+    Resumption.DROPPED: "a late call is dropped",
+    Resumption.CRASH: "crashes",
 }
 
 IMPLICIT = ("start", "reply", "join")
@@ -46,7 +46,7 @@ IMPLICIT = ("start", "reply", "join")
 
 
 @frozen
-class Instance:
+class ShownProcess:
     """One running copy of a process. `identity` is empty, or holds its `me`."""
 
     process: Process
@@ -89,7 +89,7 @@ class ProcessView:
             state = build(kind.cls, {name: getattr(state, name) for name, _ in kind.fields})
         return mark_lists(state, kind)
 
-    def frames(self, instance: Instance, state: Any) -> Iterator[tuple[str, Any]]:
+    def frames(self, instance: ShownProcess, state: Any) -> Iterator[tuple[str, Any]]:
         """Yield the name and the frame of an instance, and of each of its running tasks."""
         yield instance.name, instance.read(state, instance.process.field)
         for field in instance.process.gathers:
@@ -109,7 +109,7 @@ class ProcessView:
         point = self.awaits.get(type(frame))
         if point is None:
             step = self.steps.get(action or "")
-            if step and step.outcome is Outcome.CRASH and not self.failure(frame):
+            if step and step.outcome is Resumption.CRASH and not self.failure(frame):
                 return "has crashed"
             return f"has failed: {failure}" if (failure := self.failure(frame, action)) else "has ended"
         if point.kind == "start":
@@ -154,13 +154,13 @@ class ProcessView:
             if isinstance(node, ast.FunctionDef)
         }
 
-    def whereabouts(self, state: Any, instances: Sequence[Instance] = ()) -> list[str]:
+    def whereabouts(self, state: Any, instances: Sequence[ShownProcess] = ()) -> list[str]:
         """Say where some instances are, by default all, and where their tasks are."""
         frames = [pair for instance in instances or self.instances for pair in self.frames(instance, state)]
         may_have_crashed = {  # a crash leaves the same frame as a return
             type(self._final_frame(step.process))
             for step in self.steps.values()
-            if step.outcome is Outcome.CRASH and not step.process.restart and state.crashes_so_far
+            if step.outcome is Resumption.CRASH and not step.process.restart and state.crashes_so_far
         }
         return [
             f"{name} {self.status(frame)}{' or crashed' if type(frame) in may_have_crashed else ''}"
@@ -193,10 +193,12 @@ class ProcessView:
 
     # -- steps --
 
-    def instance_of(self, step: ProcessStep, arguments: Sequence[Any]) -> Instance:
+    def instance_of(self, step: ProcessStep, arguments: Sequence[Any]) -> ShownProcess:
         """Return the instance that takes a step."""
         key = step.process, tuple(arguments[: bool(step.process.identity)])
-        unknown = Instance(*key, step.process.name)  # a trace file may name an identity that does not exist
+        unknown = ShownProcess(
+            *key, step.process.name
+        )  # a trace file may name an identity that does not exist
         return next(
             (instance for instance in self.instances if (instance.process, instance.identity) == key), unknown
         )
@@ -269,7 +271,7 @@ class ProcessView:
         return path
 
 
-def _list_instances(lowering: Lowering, state: RecordType) -> tuple[Instance, ...]:
+def _list_instances(lowering: Lowering, state: RecordType) -> tuple[ShownProcess, ...]:
     kinds: dict[str, Any] = dict(state.fields)
     pairs = [
         (process, identity)
@@ -283,7 +285,7 @@ def _list_instances(lowering: Lowering, state: RecordType) -> tuple[Instance, ..
         is_clear = isinstance(identity[0], Sort) and sum(other == identity for _, other in pairs) == 1
         return show(identity[0]) if is_clear else f"{process.name}({show(identity[0])})"
 
-    return tuple(Instance(process, identity, name(process, identity)) for process, identity in pairs)
+    return tuple(ShownProcess(process, identity, name(process, identity)) for process, identity in pairs)
 
 
 def _callee(call: ast.Call) -> str:

@@ -11,7 +11,7 @@ from checker.frontend.lowering import support
 from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.graph import Choose, End, Operation, Point, Thread, Wait
-from checker.frontend.lowering.lowered import Await, Local, Outcome, Process
+from checker.frontend.lowering.lowered import Await, Local, Process, Resumption
 from checker.frontend.lowering.names import Globals, unique
 from checker.frontend.lowering.steps import Line, LoweredStep, indent, lines
 from checker.lang.errors import Location
@@ -21,7 +21,7 @@ from checker.lang.records import frozen as record
 from checker.lang.shared import Shared, each
 from checker.lang.temporal import Formula, all_of, strongly_fair, taken, weakly_fair
 
-_TIMEOUTS = (Outcome.LOST, Outcome.UNANSWERED, Outcome.EXPIRES)
+_TIMEOUTS = (Resumption.LOST, Resumption.UNANSWERED, Resumption.EXPIRES)
 
 
 @frozen
@@ -30,7 +30,7 @@ class Generated:
 
     writer: ProcessWriter
     point: Point | None
-    outcome: tuple[Outcome, int]
+    outcome: tuple[Resumption, int]
     choices: tuple[str, ...] = ()
     domains: tuple[str, ...] = ()
     field: str = ""
@@ -197,7 +197,7 @@ class ProcessWriter:
         step = LoweredStep(
             self.analysis,
             point,
-            (Outcome.NORMAL, 0),
+            (Resumption.NORMAL, 0),
             lambda op: f"return {self._frame_at(op)}",
             self.first_frame,
         )
@@ -210,18 +210,18 @@ class ProcessWriter:
 
     # -- steps --
 
-    def _write_action(self, point: Point, outcome: tuple[Outcome, int]) -> None:
+    def _write_action(self, point: Point, outcome: tuple[Resumption, int]) -> None:
         module, kind, at, gather = self.module, outcome[0], point.at, point.thread.gather
-        name = self.names[point] if kind is Outcome.NORMAL else module.name(f"{self.names[point]}_{kind}")
-        suffix = "_late" if kind is Outcome.LATE else gather.suffix if gather else ""
-        tasks = f"{self.setting.own(suffix)}[group]" + ("" if kind is Outcome.LATE else ".running")
+        name = self.names[point] if kind is Resumption.NORMAL else module.name(f"{self.names[point]}_{kind}")
+        suffix = "_late" if kind is Resumption.LATE else gather.suffix if gather else ""
+        tasks = f"{self.setting.own(suffix)}[group]" + ("" if kind is Resumption.LATE else ".running")
         place = f"{tasks}[task]" if suffix else self.setting.own()
         parameters = self._task_parameters(name, suffix, tasks, self.frames[point], at) if suffix else []
 
         def prelude(disabled: str) -> list[Line]:
             code = f"frame = {place}\nif not isinstance(frame, {self.frames[point]}):\n    {disabled}"
             code += f"\n{self._spend('timeouts', disabled)}" if kind in _TIMEOUTS else ""
-            removal = lines(self._remove_late_call(), at) if kind is Outcome.LATE else []
+            removal = lines(self._remove_late_call(), at) if kind is Resumption.LATE else []
             return [*lines(code, at), *self._restore(point), *removal]
 
         step = LoweredStep(self.analysis, point, outcome, lambda op: self._leave(op, place), self.first_frame)
@@ -237,14 +237,16 @@ class ProcessWriter:
             parameters.append(self._domain(name, choice.variable, parameters, body, choice.at))
             choices.append(choice.variable)
         # A deadline that the code sets is no fault: it does expire in the end, so it is a way out of a deadlock.
-        options = f"(when='timeouts > 0', fault={kind is not Outcome.EXPIRES})" if kind in _TIMEOUTS else ""
-        options = f"(when={self._late_condition()!r})" if kind is Outcome.LATE else options
+        options = (
+            f"(when='timeouts > 0', fault={kind is not Resumption.EXPIRES})" if kind in _TIMEOUTS else ""
+        )
+        options = f"(when={self._late_condition()!r})" if kind is Resumption.LATE else options
         self._add_action(name, options, parameters, [*prelude("return None"), *step.body()], at)
         domains = tuple(domain for _, domain in parameters)
         module.actions[name] = Generated(
             self, point, outcome, tuple(choices), domains, self.setting.field + suffix
         )
-        if kind is Outcome.NORMAL:
+        if kind is Resumption.NORMAL:
             self._steps.setdefault(point.thread, []).append(name)
 
     def _frame_at(self, operation: Operation) -> str:
@@ -332,11 +334,11 @@ class ProcessWriter:
         header = f"_{self.setting.field}_abandon({self.parameters}, group) -> None"
         self.module.method(header, lines(code if self.calls else "pass", at), at)
         if self.calls:
-            name = self.module.name(f"{self.process.name}_call_{Outcome.DROPPED}")
+            name = self.module.name(f"{self.process.name}_call_{Resumption.DROPPED}")
             parameters = self._task_parameters(name, "_late", f"{table}[group]", calls, at)
             body = lines(f"{self._remove_late_call()}\nreturn s", at)
             self._add_action(name, f"(when={self._late_condition()!r})", parameters, body, at)
-            self.module.actions[name] = Generated(self, None, (Outcome.DROPPED, 0))
+            self.module.actions[name] = Generated(self, None, (Resumption.DROPPED, 0))
 
     def _write_crash(self) -> None:
         own, tables = self.setting.own(), [self.setting.own(gather.suffix) for gather in self.builder.gathers]
@@ -357,11 +359,11 @@ class ProcessWriter:
             f"{own} = {self.first_frame(self._start()) if self.role.restart else f'{self.done}()'}",
             "return s",
         ]
-        name = self.module.name(f"{self.process.name}_{Outcome.CRASH}")
+        name = self.module.name(f"{self.process.name}_{Resumption.CRASH}")
         self._add_action(
             name, "(when='crashes > 0', fault=True)", [], lines("\n".join(code), self.at), self.at
         )
-        self.module.actions[name] = Generated(self, None, (Outcome.CRASH, 0))
+        self.module.actions[name] = Generated(self, None, (Resumption.CRASH, 0))
 
     # -- properties --
 
@@ -371,7 +373,7 @@ class ProcessWriter:
         code = "".join(f"if {table}:\n    return False\n" for table in tables)
         body = lines(f"{code}frame = {self.setting.own()}", self.at)
         for point, frame in self.frames.items():
-            step = LoweredStep(self.analysis, point, (Outcome.NORMAL, 0), str, self.first_frame)
+            step = LoweredStep(self.analysis, point, (Resumption.NORMAL, 0), str, self.first_frame)
             may_idle = self.role.daemon and point.thread.gather is None and point.kind != "join"
             if may_idle and (test := step.blocked()):
                 body += [

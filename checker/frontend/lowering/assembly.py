@@ -26,7 +26,7 @@ from checker.frontend.lowering.builder import Setting
 from checker.frontend.lowering.control_flow import list_await_edges, list_fault_handlers
 from checker.frontend.lowering.exceptions import find_holders, guard_reads
 from checker.frontend.lowering.graph import Graph, names_in
-from checker.frontend.lowering.lowered import GUARD, LOWERING, Lowering, Outcome, ProcessStep, lowering_of
+from checker.frontend.lowering.lowered import GUARD, LOWERING, Lowering, ProcessStep, Resumption, lowering_of
 from checker.frontend.lowering.names import RESERVED, Globals, unique
 from checker.frontend.lowering.objects import class_of, is_frozen_class
 from checker.frontend.lowering.positions import add_methods, available_methods, name_positions, require_unused
@@ -249,7 +249,7 @@ class _Assembly:
             add(always, name, doc, f"not self.{ended}(s) or super().{name}(s)", at)
         if at_end:  # otherwise those properties could hold because they are never evaluated
             # A fault must not be the only way to end. A deadline in the code may be, and it spends `timeouts` too.
-            has_deadline = any(step.outcome[0] is Outcome.EXPIRES for step in self.module.actions.values())
+            has_deadline = any(step.outcome[0] is Resumption.EXPIRES for step in self.module.actions.values())
             budgets = self.faults & ({"crashes"} if has_deadline else {"crashes", "timeouts"})
             test = " and ".join([*(f"s.{name}_so_far == 0" for name in sorted(budgets)), f"self.{ended}(s)"])
             doc = f"All processes can end{' without a fault' if budgets else ''}."

@@ -111,7 +111,7 @@ class Scope(Namespace):
 
 
 @define(eq=False)
-class Instance(Namespace):
+class LocalObject(Namespace):
     """A local object whose attributes become variables: a client class, a lock, an exception.
 
     `timeout` is the timeout whose expiry raised this `CancelledError`. `raised_at` has the places that raise an
@@ -187,7 +187,7 @@ Binding = (
     | Known
     | Group
     | Keywords
-    | Instance
+    | LocalObject
     | Closure
     | Method
     | Super
@@ -207,4 +207,4 @@ def is_exception_class(value: object) -> bool:
 
 def is_exception(binding: Binding) -> bool:
     """True for an instance of an exception class."""
-    return isinstance(binding, Instance) and issubclass(binding.cls, BaseException)
+    return isinstance(binding, LocalObject) and issubclass(binding.cls, BaseException)

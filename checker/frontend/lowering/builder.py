@@ -29,10 +29,10 @@ from checker.frontend.lowering.bindings import (
     Coroutine,
     Family,
     Group,
-    Instance,
     Invalid,
     Keywords,
     Known,
+    LocalObject,
     Method,
     Namespace,
     Path,
@@ -137,7 +137,7 @@ class Setting:
 
 
 Way = object
-"""A way out of a block: an exception `Instance`, or a token for `return`, `break` or `continue`."""
+"""A way out of a block: an exception `LocalObject`, or a token for `return`, `break` or `continue`."""
 
 
 @frozen(eq=False)
@@ -179,7 +179,7 @@ class Clause:
     entries: tuple[Label, ...]
 
 
-def _is_handled_fault(way: Instance, classes: tuple[type[Any], ...]) -> bool:
+def _is_handled_fault(way: LocalObject, classes: tuple[type[Any], ...]) -> bool:
     """True if a clause catches an exception. A ready-made service's rejection does not stand in for a timeout."""
     if not issubclass(way.cls, classes):
         return False
@@ -369,7 +369,7 @@ class Builder(ABC):
         start = len(self.operations)
         with self.setting_attributes(regions=[*self.regions, region]):
             body()
-        ways = [(way, label) for way, label in region.exits.values() if isinstance(way, Instance)]
+        ways = [(way, label) for way, label in region.exits.values() if isinstance(way, LocalObject)]
         for at, classes in region.clauses:
             entries = (label for way, label in ways if _is_handled_fault(way, classes))
             awaits = any(isinstance(operation, Wait) for operation in self.operations[start:])
@@ -390,19 +390,19 @@ class Builder(ABC):
         """Jump to the handler for a way out. An exception that nothing catches makes the process fail."""
         if not self.reachable:
             return
-        if isinstance(way, Instance) and not way.raised_at:
+        if isinstance(way, LocalObject) and not way.raised_at:
             way.raised_at.add(self._blame(self.at))
         region = next((region for region in reversed(self.regions) if region.accepts(way)), None)
         if region is None:
-            assert isinstance(way, Instance)
+            assert isinstance(way, LocalObject)
             at = next(iter(way.raised_at)) if len(way.raised_at) == 1 else self.at
             with self.setting_attributes(at=at):
                 self.emit(End(f"uncaught {way.cls.__name__}"))
             return
         # Exceptions that have only a class share their handler, and so the awaits in it.
-        key = (way.cls, way.timeout) if isinstance(way, Instance) and not way.slots else way
+        key = (way.cls, way.timeout) if isinstance(way, LocalObject) and not way.slots else way
         first, label = region.exits.setdefault(key, (way, Label()))
-        if isinstance(first, Instance) and isinstance(way, Instance):
+        if isinstance(first, LocalObject) and isinstance(way, LocalObject):
             first.raised_at |= way.raised_at
         self.emit(Jump(label))
 
@@ -426,13 +426,13 @@ class Builder(ABC):
 
         self.region(Region(lambda way: True, clauses=[(handler, (BaseException,))]), finish, handle)
 
-    def exception(self, cls: type[BaseException]) -> Instance:
+    def exception(self, cls: type[BaseException]) -> LocalObject:
         """Return an exception that has only its class."""
-        return Instance(*self.origin(), cls)
+        return LocalObject(*self.origin(), cls)
 
-    def cancellation(self, timeout: Timeout) -> Instance:
+    def cancellation(self, timeout: Timeout) -> LocalObject:
         """Return the exception that the expiry of a timeout raises at an await."""
-        return Instance(*self.origin(), asyncio.CancelledError, timeout)
+        return LocalObject(*self.origin(), asyncio.CancelledError, timeout)
 
     # -- values --
 
@@ -468,7 +468,7 @@ class Builder(ABC):
                 what = f"`{binding.text}`" if isinstance(binding, Coroutine) else "a list of coroutines"
                 instead = "Write `await` before the call, or pass it to asyncio.gather(...)."
                 self.refuse("not-awaited", f"{what} is not awaited", instead)
-            case Instance(cls=cls):
+            case LocalObject(cls=cls):
                 self.give_up(f"a `{cls.__name__}` object is used as a value here")
             case Invalid():
                 pass
@@ -485,7 +485,7 @@ class Builder(ABC):
                     return bool(value)
             case Group(items) | Keywords(items):
                 return bool(items)
-            case Instance(cls=cls) if not hasattr(cls, "__bool__") and not hasattr(cls, "__len__"):
+            case LocalObject(cls=cls) if not hasattr(cls, "__bool__") and not hasattr(cls, "__len__"):
                 return True
             case Closure() | Method():
                 return True
@@ -572,7 +572,7 @@ class Builder(ABC):
         if slot.key in self.decisions.shared and (repeats or slot.binding is not None):
             self.decisions.rebound.add(slot.key)
         varies = any(slot.key in keys for keys in (self.decisions.dynamic, self.decisions.shared))
-        if varies and isinstance(binding, Instance) and is_exception(binding):
+        if varies and isinstance(binding, LocalObject) and is_exception(binding):
             binding = self.exception_value(binding)
         if isinstance(binding, Value | Known) and (varies or slot.flag):
             self.assign_variable(self._variable_of(slot), self.value(binding))
@@ -615,7 +615,7 @@ class Builder(ABC):
             return Value(code)
         return binding
 
-    def exception_value(self, exception: Instance) -> Value:
+    def exception_value(self, exception: LocalObject) -> Value:
         """Return code for an exception that is kept in the state. Only its class remains."""
         for name, slot in exception.slots.items():
             if len(slot.sites) > 1 and hasattr(exception.cls, name):
@@ -627,7 +627,7 @@ class Builder(ABC):
         self.lose_attributes(exception)
         return Value(f"{self.globals.code(support.bare_exception)}({self.globals.code(exception.cls)})")
 
-    def lose_attributes(self, exception: Instance) -> None:
+    def lose_attributes(self, exception: LocalObject) -> None:
         """Record that only the class of an exception is passed on."""
         for name, slot in exception.slots.items():
             if len(slot.sites) > 1 or not hasattr(exception.cls, name):

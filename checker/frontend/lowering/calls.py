@@ -22,10 +22,10 @@ from checker.frontend.lowering.bindings import (
     Coroutine,
     Family,
     Group,
-    Instance,
     Invalid,
     Keywords,
     Known,
+    LocalObject,
     Manager,
     Method,
     Value,
@@ -149,11 +149,11 @@ def invoke(
             return INVALID
         case Closure():
             return inline(b, callee, arguments, named)
-        case Instance():
+        case LocalObject():
             return invoke(b, attribute(b, callee, "__call__"), arguments, named)
         case Method(function, Value(path=tuple()) as service) if hasattr(function, LOCAL_METHOD):
             return call_service(b, getattr(function, LOCAL_METHOD), service, arguments, named)
-        case Method(_, Instance(cls=asyncio.Lock) as lock, name):
+        case Method(_, LocalObject(cls=asyncio.Lock) as lock, name):
             return call_lock(b, lock, name)
         case Method(_, Value(path=()), "at"):
             return b.refuse("label", "only a property can test a label", "Keep a flag in the state.")
@@ -230,9 +230,9 @@ def _fold_builtin(callee: Any, arguments: Sequence[Binding]) -> Binding | None:
             return None
         case [Group(items)] if callee in (len, list, tuple):
             return Known(len(items)) if callee is len else arguments[0]
-        case [Instance(cls=cls)] if callee is type:
+        case [LocalObject(cls=cls)] if callee is type:
             return Known(cls)
-        case [Instance(cls=cls), Known(classes)] if callee is isinstance:
+        case [LocalObject(cls=cls), Known(classes)] if callee is isinstance:
             return Known(issubclass(cls, classes))
         case [Known(value), Known(classes)] if callee is isinstance or (
             callee is issubclass and value is not None
@@ -407,7 +407,7 @@ def _suppress(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.
 
     def wrap(body: Callable[[Binding], None]) -> None:
         b.thread.has_cleanup |= issubclass(asyncio.CancelledError, classes)
-        region = Region(lambda way: isinstance(way, Instance) and issubclass(way.cls, classes), classes)
+        region = Region(lambda way: isinstance(way, LocalObject) and issubclass(way.cls, classes), classes)
         region.clauses = [(b.at, classes)]
         b.region(region, lambda: body(NONE), lambda way: None)
 

@@ -7,7 +7,7 @@ from functools import partial
 
 from checker.frontend.lowering.actions import ProcessWriter
 from checker.frontend.lowering.graph import End, Fork, Graph, Jump, On, Stop
-from checker.frontend.lowering.lowered import AwaitEdge, FaultHandler, Outcome
+from checker.frontend.lowering.lowered import AwaitEdge, FaultHandler, Resumption
 from checker.frontend.traversal import reach
 
 
@@ -46,7 +46,7 @@ def _is_success(operation: object) -> bool:
 
 def _without_faults(graph: Graph, index: int) -> Sequence[int]:
     operation = graph.operations[index]
-    is_fault = isinstance(operation, On) and operation.outcome[0] is not Outcome.NORMAL
+    is_fault = isinstance(operation, On) and operation.outcome[0] is not Resumption.NORMAL
     return (index + 1,) if is_fault else graph.successors(index)
 
 

@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Literal
 
 from checker.frontend.compile_time import is_computed
-from checker.frontend.lowering.bindings import Binding, Instance, Known, Slot, Value
+from checker.frontend.lowering.bindings import Binding, Known, LocalObject, Slot, Value
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.expressions import (
     Comprehension,
@@ -161,7 +161,7 @@ def _operands(node: ast.AST) -> list[ast.expr]:
 def _read(b: Builder, slot: Slot) -> Binding:
     """Read a local, unless tasks would have to share it only for this."""
     binding = slot.binding
-    if not isinstance(binding, Value | Known | Instance | None):
+    if not isinstance(binding, Value | Known | LocalObject | None):
         return _FIXED
     if b.pure or b.decisions.is_cautious:
         return Value(UNKNOWN)
@@ -175,11 +175,11 @@ def _attribute(b: Builder, owner: Binding, name: str) -> Binding:
     match owner:
         case Value() | Known(None):
             return Value(f"{b.value(owner).code}.{name}")
-        case Instance(slots=slots) if name in slots:
+        case LocalObject(slots=slots) if name in slots:
             return _read(b, slots[name])
-        case Instance(cls=cls) if isinstance(getattr(cls, name, None), property):
+        case LocalObject(cls=cls) if isinstance(getattr(cls, name, None), property):
             return Value(f"{UNKNOWN}.{name}")
-        case Instance(cls=cls) if hasattr(cls, name):
+        case LocalObject(cls=cls) if hasattr(cls, name):
             return _FIXED
         case Known(value) if is_computed(value, name):
             b.unchecked.append(b.at)

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from types import FunctionType
 
 from checker.frontend.lowering import support
-from checker.frontend.lowering.bindings import Binding, Coroutine, Family, Instance, Invalid, Path, Value
+from checker.frontend.lowering.bindings import Binding, Coroutine, Family, Invalid, LocalObject, Path, Value
 from checker.frontend.lowering.builder import Builder, Region, Way
 from checker.frontend.lowering.expressions import await_binding, inner_scope, target_names
 from checker.frontend.lowering.graph import (
@@ -78,7 +78,7 @@ class _Gathering:
         self.handle, self.count = b.variable("group"), b.variable("started")
         self.group = f"{self.table}[{self.handle}]"
         self.threads: list[Thread] = []
-        self.errors: list[Instance] = []
+        self.errors: list[LocalObject] = []
         self.position = len(b.operations)
         self.is_ordered = True
         self.over: Path | None = None
@@ -183,7 +183,7 @@ class _Gathering:
         self._end_task()
 
     def _raise(self, way: Way) -> None:
-        assert isinstance(way, Instance)
+        assert isinstance(way, LocalObject)
         if issubclass(way.cls, KeyboardInterrupt | SystemExit):
             self.b.give_up(f"`{way.cls.__name__}` in a task stops the event loop")
         if self.returns_exceptions:

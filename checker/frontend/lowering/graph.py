@@ -13,7 +13,7 @@ from typing import Literal
 from attrs import define, field
 
 from checker.frontend.lowering.bindings import Binding, Namespace, Path, Scope, Slot, Value
-from checker.frontend.lowering.lowered import Join, Outcome, WaitKind
+from checker.frontend.lowering.lowered import Join, Resumption, WaitKind
 from checker.frontend.traversal import reach
 from checker.lang.errors import Location
 
@@ -68,7 +68,7 @@ class Point:
     locals: tuple[tuple[int, str, Slot], ...] = ()
     join: Join | None = None
     timeouts: tuple[str, ...] = ()
-    outcomes: list[tuple[Outcome, int]] = field(factory=lambda: [(Outcome.NORMAL, 0)])
+    outcomes: list[tuple[Resumption, int]] = field(factory=lambda: [(Resumption.NORMAL, 0)])
 
 
 @define(eq=False)
@@ -133,7 +133,7 @@ class On(Jump):
     """Continue at `target` if the step began at `point` with this outcome."""
 
     point: Point
-    outcome: tuple[Outcome, int]
+    outcome: tuple[Resumption, int]
 
 
 @define(eq=False)

@@ -22,9 +22,9 @@ from checker.frontend.lowering.bindings import (
     Coroutine,
     Definition,
     Group,
-    Instance,
     Keywords,
     Known,
+    LocalObject,
     Manager,
     Method,
     Scope,
@@ -261,7 +261,7 @@ def _run(b: Builder, scope: Scope) -> Binding:
             b.assign(result, NONE)
 
     def escapes(way: Way) -> bool:  # Python turns it into a `RuntimeError`
-        is_stop = isinstance(way, Instance) and issubclass(way.cls, StopIteration)
+        is_stop = isinstance(way, LocalObject) and issubclass(way.cls, StopIteration)
         return is_stop and isinstance(scope.node, ast.AsyncFunctionDef)
 
     def finish(way: Way) -> None:
@@ -295,7 +295,7 @@ def _wrap_in_generator(b: Builder, scope: Scope, body: Callable[[Binding], None]
     def at_yield(value: Binding) -> None:
         branch(b, b.read(has_yielded), fail, lambda: b.assign(has_yielded, Known(True)))
         with b.setting_attributes(**outside):
-            b.region(Region(lambda way: not isinstance(way, Instance)), lambda: body(value), defer)
+            b.region(Region(lambda way: not isinstance(way, LocalObject)), lambda: body(value), defer)
         caller.line = line
 
     b.do(f"{pending} = 0", pending)
@@ -359,7 +359,7 @@ def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named:
                 "Raise a specific class, with only a message.",
             )
         cls = actual
-    instance = Instance(*b.origin(), cls)
+    instance = LocalObject(*b.origin(), cls)
     b.enter(instance)
     for name, value in ChainMap(*(dict(vars(base)) for base in cls.__mro__ if is_user_class(base))).items():
         if not name.startswith("__") and not hasattr(type(value), "__get__"):
@@ -394,7 +394,9 @@ def _exception_class(cls: type[Any], arguments: Sequence[Binding], named: Named)
     return type(OSError(number.value, *[None] * (len(arguments) - 1)))  # Python picks a subclass by the errno
 
 
-def _initialise_dataclass(b: Builder, instance: Instance, arguments: Sequence[Binding], named: Named) -> None:
+def _initialise_dataclass(
+    b: Builder, instance: LocalObject, arguments: Sequence[Binding], named: Named
+) -> None:
     cls = instance.cls
     parameters = introspection.signature(cls).parameters.values()
     optional = [

@@ -27,7 +27,7 @@ is empty, so the state need not be thawed.
 WaitKind = Literal["start", "step", "until", "sleep", "call", "reply", "join"]
 
 
-class Outcome(StrEnum):
+class Resumption(StrEnum):
     """How a step of a process begins."""
 
     NORMAL = ""
@@ -137,7 +137,7 @@ class ProcessStep:
 
     process: Process
     start: Await | None
-    outcome: Outcome
+    outcome: Resumption
     timeout: int = 0
     choices: tuple[str, ...] = ()
     domains: tuple[str, ...] = ()

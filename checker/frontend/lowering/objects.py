@@ -17,10 +17,10 @@ from checker.frontend.lowering.bindings import (
     ITEM,
     Binding,
     Group,
-    Instance,
     Invalid,
     Keywords,
     Known,
+    LocalObject,
     Method,
     Scope,
     Slot,
@@ -133,7 +133,7 @@ def attribute(b: Builder, owner: Binding, name: str) -> Binding:
     match owner:
         case Invalid():
             return INVALID
-        case Instance():
+        case LocalObject():
             return _instance_attribute(b, owner, name)
         case Super(receiver, after):
             cls = _class_of_binding(receiver)
@@ -155,7 +155,7 @@ def attribute(b: Builder, owner: Binding, name: str) -> Binding:
 def _class_of_binding(binding: Binding) -> type[Any] | None:
     if isinstance(binding, Value):
         return class_of(binding.hint)
-    return binding.cls if isinstance(binding, Instance) else getattr(binding, "value", None)
+    return binding.cls if isinstance(binding, LocalObject) else getattr(binding, "value", None)
 
 
 def lower_super(b: Builder) -> Binding:
@@ -195,7 +195,7 @@ def _static_attribute(b: Builder, namespace: Any, name: str) -> Binding:
     return Known(getattr(namespace, name), name)
 
 
-def _instance_attribute(b: Builder, instance: Instance, name: str) -> Binding:
+def _instance_attribute(b: Builder, instance: LocalObject, name: str) -> Binding:
     if name in instance.slots:
         return b.read(instance.slot(name))
     if member := _member(b, instance.cls.__mro__, name, instance):

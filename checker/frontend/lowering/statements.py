@@ -13,9 +13,9 @@ from checker.frontend.lowering.bindings import (
     Binding,
     Coroutine,
     Family,
-    Instance,
     Invalid,
     Known,
+    LocalObject,
     Manager,
     Method,
     Value,
@@ -131,15 +131,15 @@ def _match(b: Builder, node: ast.Match) -> None:
 
 
 def _raise(b: Builder, node: ast.Raise) -> None:
-    current = next((way for way in reversed(b.handling) if isinstance(way, Instance)), None)
+    current = next((way for way in reversed(b.handling) if isinstance(way, LocalObject)), None)
     error = b.expression(node.exc) if node.exc else current or b.exception(RuntimeError)
     if isinstance(error, Known) and isinstance(error.value, type):
         error = b.call(error)
     if node.cause is not None:
         discard(b, node.cause)
-        if isinstance(error, Instance):
+        if isinstance(error, LocalObject):
             b.add_details(error.cls)
-    if isinstance(error, Instance):
+    if isinstance(error, LocalObject):
         if node.exc and error.raised_at:  # one object may be raised in several places
             error.raised_at.add(b.at)
         return b.leave(error)
@@ -187,12 +187,12 @@ def _try_except(b: Builder, node: ast.Try) -> None:
         b.emit(Jump(orelse))
 
     def handle(way: Way) -> None:
-        assert isinstance(way, Instance)
+        assert isinstance(way, LocalObject)
         handler = next(handler for classes, handler in clauses if issubclass(way.cls, classes))
         with b.setting_attributes(handling=[*b.handling, way]):
             _run_handler(b, handler, way)
 
-    region = Region(lambda way: isinstance(way, Instance) and issubclass(way.cls, named), named)
+    region = Region(lambda way: isinstance(way, LocalObject) and issubclass(way.cls, named), named)
     region.clauses = [
         (None if ast.unparse(handler.body[0]) == "raise" else b.locate(handler), classes)
         for classes, handler in clauses
@@ -204,7 +204,7 @@ def _try_except(b: Builder, node: ast.Try) -> None:
     b.mark(end)
 
 
-def _run_handler(b: Builder, handler: ast.ExceptHandler, error: Instance) -> None:
+def _run_handler(b: Builder, handler: ast.ExceptHandler, error: LocalObject) -> None:
     """Lower an `except` clause. As in Python, its name is unassigned on every way out."""
     slot = slot_of(b.scope, handler.name or "")
     if slot is None:
@@ -271,7 +271,7 @@ def _with_object(
         return await_binding(b, b.call(attribute(b, manager, f"__a{name}__"), *arguments), node)
 
     def leave(way: Way) -> None:
-        if isinstance(way, Instance):
+        if isinstance(way, LocalObject):
             branch(b, call("exit", Known(way.cls), way, NONE), lambda: None, lambda: b.leave(way))
             return
         call("exit", NONE, NONE, NONE)

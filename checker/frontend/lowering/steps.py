@@ -30,7 +30,7 @@ from checker.frontend.lowering.graph import (
     Stop,
     Wait,
 )
-from checker.frontend.lowering.lowered import Outcome
+from checker.frontend.lowering.lowered import Resumption
 from checker.frontend.traversal import reach
 from checker.lang.errors import Location, SpecError
 
@@ -79,7 +79,7 @@ class LoweredStep:
         self,
         analysis: Analysis,
         point: Point,
-        outcome: tuple[Outcome, int],
+        outcome: tuple[Resumption, int],
         leave: Callable[[Operation], str],
         first_frame: Callable[[Point], str],
     ) -> None:

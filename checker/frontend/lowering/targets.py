@@ -4,7 +4,16 @@ from __future__ import annotations
 
 import ast
 
-from checker.frontend.lowering.bindings import INVALID, ITEM, Binding, Group, Instance, Invalid, Known, Value
+from checker.frontend.lowering.bindings import (
+    INVALID,
+    ITEM,
+    Binding,
+    Group,
+    Invalid,
+    Known,
+    LocalObject,
+    Value,
+)
 from checker.frontend.lowering.builder import Builder, Operands
 from checker.frontend.lowering.expressions import needs_statements, pure
 from checker.frontend.lowering.graph import Do, Jump, Label
@@ -66,7 +75,7 @@ def _store(
     b: Builder, target: ast.expr, parts: list[Binding], binding: Binding, *, replaces: bool = True
 ) -> None:
     owner = parts[0]
-    if isinstance(owner, Instance) and isinstance(target, ast.Attribute):
+    if isinstance(owner, LocalObject) and isinstance(target, ast.Attribute):
         name = mangle(b, target.attr)
         if is_frozen_class(owner.cls) or isinstance(getattr(owner.cls, name, None), property):
             what = f"`{name}` is a property, or `{owner.cls.__name__}` is frozen"

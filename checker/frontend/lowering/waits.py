@@ -14,8 +14,8 @@ from checker.frontend.lowering.bindings import (
     Binding,
     Closure,
     Coroutine,
-    Instance,
     Known,
+    LocalObject,
     Manager,
     Method,
     Namespace,
@@ -42,7 +42,7 @@ from checker.frontend.lowering.graph import (
     Wait,
 )
 from checker.frontend.lowering.inlining import Named, inline
-from checker.frontend.lowering.lowered import Outcome, WaitKind
+from checker.frontend.lowering.lowered import Resumption, WaitKind
 from checker.frontend.lowering.objects import class_of
 from checker.lang.errors import note
 from checker.lang.hints import members, readable_hints
@@ -67,7 +67,7 @@ def wait(
     """End the step. `abandon` emits what happens to the awaited work if an enclosing timeout expires."""
     stack = tuple((scope, scope.line) for scope in b.stack if scope.thread == b.thread.number)
     helper = [scope.name for scope in b.stack[1:] if scope.name not in ("lambda", name)][-1:]
-    causes = [f"after_{way.cls.__name__}" for way in b.handling if isinstance(way, Instance)][-1:]
+    causes = [f"after_{way.cls.__name__}" for way in b.handling if isinstance(way, LocalObject)][-1:]
     title = label or "_".join(part.strip("_") for part in (*helper, name, *causes))
     point = Point(kind, title, b.thread, b.at, stack, label, service)
     point.locals = tuple(
@@ -79,7 +79,7 @@ def wait(
         point.required = True
         point.timeouts += (timeout.flag,)
         b.emit(Use(timeout.expired, Known(False)))
-        with on_outcome(b, point, Outcome.EXPIRES, number):
+        with on_outcome(b, point, Resumption.EXPIRES, number):
             if timeout.condition:
                 b.emit(Guard(code=timeout.condition))
             b.emit(Bind(timeout.expired, Known(True)))
@@ -92,14 +92,14 @@ def wait(
 
 def _expired(b: Builder) -> tuple[object, ...]:
     """Return the timeouts whose cancellation the current code is cleaning up after."""
-    return tuple(way.timeout for way in b.handling if isinstance(way, Instance))
+    return tuple(way.timeout for way in b.handling if isinstance(way, LocalObject))
 
 
 def _locals(scope: Scope) -> Iterator[tuple[str, Slot]]:
     """Yield the locals of a call, and the attributes of its local objects, that are kept in their own variables."""
     slots = {name: scope.slot(name) for name in sorted(scope.names) if name.isidentifier()}
     for name, slot in list(slots.items()):
-        if isinstance(slot.binding, Instance):
+        if isinstance(slot.binding, LocalObject):
             slots |= {f"{name}.{attribute}": inner for attribute, inner in slot.binding.slots.items()}
     for name, slot in slots.items():
         if slot.binding is None or (isinstance(slot.binding, Value) and slot.binding.code == slot.variable):
@@ -107,7 +107,7 @@ def _locals(scope: Scope) -> Iterator[tuple[str, Slot]]:
 
 
 @contextmanager
-def on_outcome(b: Builder, point: Point, outcome: Outcome, number: int = 0) -> Iterator[None]:
+def on_outcome(b: Builder, point: Point, outcome: Resumption, number: int = 0) -> Iterator[None]:
     """Make the operations of the `with` block run only in the step that leaves `point` with this outcome."""
     if (outcome, number) not in point.outcomes:
         point.outcomes.append((outcome, number))
@@ -175,15 +175,15 @@ def choose_from(b: Builder, options: Value, *, may_be_empty: bool) -> Value:
 # -- locks --
 
 
-def create_lock(b: Builder) -> Instance:
+def create_lock(b: Builder) -> LocalObject:
     """Lower `asyncio.Lock()`."""
-    lock = Instance(*b.origin(), asyncio.Lock)
+    lock = LocalObject(*b.origin(), asyncio.Lock)
     b.enter(lock)
     b.assign(lock.slot("is_held"), Known(False))
     return lock
 
 
-def call_lock(b: Builder, lock: Instance, method: str) -> Binding:
+def call_lock(b: Builder, lock: LocalObject, method: str) -> Binding:
     """Lower a method of an `asyncio.Lock`. Acquiring it always ends the step, and any waiter may be next."""
     slot = lock.slot("is_held")
 
@@ -254,7 +254,7 @@ def _perform(b: Builder, name: str, service: Value, body: Coroutine, result_hint
     faults, results, unanswered = b.setting.faults, [], Label()
     point = wait(b, "call", name, service=service.path, abandon=lambda: abandon_calls(b, "{0: frame}"))
     if "timeouts" in faults:
-        with on_outcome(b, point, Outcome.LOST):
+        with on_outcome(b, point, Resumption.LOST):
             abandon_calls(b, "{0: frame}")
             b.leave(b.exception(TimeoutError))
 
@@ -268,15 +268,17 @@ def _perform(b: Builder, name: str, service: Value, body: Coroutine, result_hint
 
     def reply(way: Way) -> None:
         if "late" in faults:
-            with on_outcome(b, point, Outcome.LATE):
+            with on_outcome(b, point, Resumption.LATE):
                 b.emit(Stop())
         if "timeouts" in faults:
-            with on_outcome(b, point, Outcome.UNANSWERED):
+            with on_outcome(b, point, Resumption.UNANSWERED):
                 b.emit(Jump(unanswered))
-        answer = way if isinstance(way, Instance) else results[0]
-        title = f"{name}_raises_{way.cls.__name__}" if isinstance(way, Instance) else f"{name}_returns"
+        answer = way if isinstance(way, LocalObject) else results[0]
+        title = f"{name}_raises_{way.cls.__name__}" if isinstance(way, LocalObject) else f"{name}_returns"
         # An object is not copied, so the caller could reach the service's data through it.
-        is_copied = isinstance(answer, Value | Known) or (isinstance(answer, Instance) and not answer.slots)
+        is_copied = isinstance(answer, Value | Known) or (
+            isinstance(answer, LocalObject) and not answer.slots
+        )
         wait(b, "reply", title, service=service.path).required |= not is_copied
         if way is not None:
             b.leave(way)
@@ -328,7 +330,7 @@ def timeout(b: Builder, delay: Binding) -> Manager:
         code = delay.code if isinstance(delay, Value) else ""
         flag = code if code in b.variables else ""
         this = Timeout(f"not {flag}" if flag else code and f"{code} is not None", expired, _expired(b), flag)
-        region = Region(lambda way: isinstance(way, Instance) and way.timeout is this, timeout=this)
+        region = Region(lambda way: isinstance(way, LocalObject) and way.timeout is this, timeout=this)
         return b.region(region, lambda: body(NONE), lambda way: b.leave(b.exception(TimeoutError)))
 
     return Manager(wrap)

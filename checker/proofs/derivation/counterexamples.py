@@ -17,7 +17,7 @@ from typing import Any
 
 from checker.checking.verdicts import trace_of
 from checker.engine.network.fields import find_reads
-from checker.engine.simulation.cluster import DELIVER, Instance, Taken
+from checker.engine.simulation.cluster import DELIVER, SimulatedModel, Taken
 from checker.engine.why.explain import explain_false, explain_step
 from checker.frontend.declared import Declaration
 from checker.lang.freezing import Misfit, freeze
@@ -53,7 +53,7 @@ class _Obligation:
 
     def __init__(
         self,
-        instance: Instance,
+        instance: SimulatedModel,
         name: str,
         hypotheses: Collection[str],
         lemmas: Mapping[str, Callable[..., Any]],

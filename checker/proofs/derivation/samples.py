@@ -12,7 +12,14 @@ from typing import Any
 
 from attrs import define, field
 
-from checker.engine.simulation.cluster import DELIVER, ClusterNodes, Flooded, Instance, Taken, list_sends
+from checker.engine.simulation.cluster import (
+    DELIVER,
+    ClusterNodes,
+    Flooded,
+    SimulatedModel,
+    Taken,
+    list_sends,
+)
 from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, Message, Run
 from checker.frontend.declared import Declaration
 from checker.lang.node_handlers import parts_of
@@ -45,7 +52,7 @@ Watch = Callable[[Any, Taken], None]
 class AbstractNodes(ClusterNodes):
     """A run in which the network is a set. It loses nothing, and the scheduler may offer any packet again."""
 
-    def __init__(self, instance: Instance, world: Any, watch: Watch, steps: int) -> None:
+    def __init__(self, instance: SimulatedModel, world: Any, watch: Watch, steps: int) -> None:
         super().__init__(instance, [Taken("", (), world)], instance.model.requests or 0)
         self.is_ordered, self.is_lossy, self.is_duplicating = False, True, True
         self._watch, self._steps, self._fresh = watch, steps, sorted(world.in_flight, key=order)
@@ -122,7 +129,7 @@ class AbstractNodes(ClusterNodes):
                 self.take_other_step(random)
 
 
-def play(instance: Instance, world: Any, watch: Watch, random: Random, steps: int = MAX_STEPS) -> None:
+def play(instance: SimulatedModel, world: Any, watch: Watch, random: Random, steps: int = MAX_STEPS) -> None:
     """Take one run from a state."""
     nodes, call = AbstractNodes(instance, world, watch, steps), instance.declaration.guard.call
     with suppress(Flooded):
@@ -136,7 +143,7 @@ def play(instance: Instance, world: Any, watch: Watch, random: Random, steps: in
 class Sample:
     """The states that the runs of one instance have reached, and the steps that have led to them or have raised."""
 
-    instance: Instance
+    instance: SimulatedModel
     states: list[Any] = field(factory=list)
     steps: list[tuple[Any, Taken]] = field(factory=list)
 
@@ -160,7 +167,7 @@ def take_samples(declaration: Declaration, free: FreeConstants, session: Session
         raised = partial(with_each_quorum, declaration, free)
         variants = [*islice(raised({**bounds, "nodes": size}), 2)] or islice(raised({"nodes": size}), 2)
         for variant in variants:
-            sample, random = Sample(Instance(variant, ())), Random(f"{session.seed} {size}")
+            sample, random = Sample(SimulatedModel(variant, ())), Random(f"{session.seed} {size}")
             for _ in range(steps // 8):  # a run may have no step to take
                 session.poll()
                 if sample.instance.steps > steps or not (

@@ -32,7 +32,7 @@ from checker.proofs.session import Session
 from checker.proofs.theory import MAX_GATES, Theory, initial_conditions
 
 
-class Instance:
+class SizedModel:
     """A model with values for its constants."""
 
     def __init__(

@@ -15,7 +15,7 @@ from math import prod
 from attrs import evolve, frozen
 
 from checker.proofs.lemmas.consecution import Conjunct, Counterexample
-from checker.proofs.lemmas.instance import Instance
+from checker.proofs.lemmas.instance import SizedModel
 from checker.proofs.lemmas.sampling import BRIEF
 from checker.proofs.lemmas.separation import Cube, Separator
 from checker.proofs.lemmas.terms import Lemma, Relation, Term, name_variables, negate, substitute
@@ -57,7 +57,7 @@ class Learner:
 
     def __init__(
         self,
-        instance: Instance,
+        instance: SizedModel,
         accepts: Callable[[Lemma], bool],
         on_progress: Callable[[Learner, str], None],
     ) -> None:

@@ -28,7 +28,7 @@ from checker.proofs.first_order.instances import with_each_quorum
 from checker.proofs.guessed_types import Unconfirmed
 from checker.proofs.lemmas.consecution import Conjunct, Counterexample
 from checker.proofs.lemmas.formatting import candidate_of, merge
-from checker.proofs.lemmas.instance import Instance
+from checker.proofs.lemmas.instance import SizedModel
 from checker.proofs.lemmas.learner import LANGUAGES, Learner
 from checker.proofs.lemmas.naming import Namer
 from checker.proofs.lemmas.narrowing import anchor
@@ -126,7 +126,7 @@ class LemmaFinder(ExitStack):
     # -- one instance --
 
     def _build_learner(self, declaration: Declaration, program: Program, max_gates: int | None) -> Learner:
-        instance = Instance(declaration, program, self._selected, self._session, max_gates)
+        instance = SizedModel(declaration, program, self._selected, self._session, max_gates)
         self.enter_context(instance.consecution)
         return Learner(instance, lambda lemma: self._accepts(lemma), self._report_progress)
 

@@ -22,11 +22,11 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.checking.plan.simulation import can_simulate
+from checker.engine.coroutine_replay.frontier import Frontier
 from checker.engine.declare import declare, declare_tabulated
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.reference.watchdog import Watchdog
 from checker.engine.search.system import OutOfBudget, State
-from checker.engine.twin.frontier import Frontier
 from checker.frontend.bytecode import nested_code
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.marks import roles_in

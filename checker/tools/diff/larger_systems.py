@@ -16,7 +16,7 @@ from attrs import evolve
 from checker.checking.engines import is_native_obstacle
 from checker.checking.plan.background import Background
 from checker.checking.plan.budgets import FURTHER_PYTHON_STATES, FURTHER_STATES
-from checker.checking.plan.further_instances import Instance, Limits, follow, list_further
+from checker.checking.plan.further_instances import Limits, PlannedInstance, follow, list_further
 from checker.checking.plan.larger_instances import bounds_among, list_sizes
 from checker.checking.plan.recheck import Check, explain_error
 from checker.checking.plan.simulation import can_simulate
@@ -33,7 +33,7 @@ from checker.lang.goals import list_applicable_goals
 from checker.lang.model import Model, constants_of
 from checker.result.diagnostics import NoteCode
 from checker.result.difference import ComparedProperty, classify_outcome, find_raised
-from checker.result.larger import Outcome, WithLarger
+from checker.result.larger import AttemptStatus, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.tools.diff.fault_model import format_limit
 from checker.tools.diff.raised_limits import FaultLimits, with_limits
@@ -44,7 +44,7 @@ PROOF_S = 3.0
 """The time for a proof. It only saves searches, so the exit code does not depend on it."""
 
 
-def list_instances(faults: FaultLimits) -> list[Instance]:
+def list_instances(faults: FaultLimits) -> list[PlannedInstance]:
     """Return the plan's instances for the faults, the sorts and the parameters that both versions have."""
     model, before = faults.new.code.model, constants_of(faults.old.code.model)
     sizes = {
@@ -114,7 +114,7 @@ class LargerSystems:
         first_states = max(1, counts.distinct if counts else FURTHER_STATES)
         shared = defaultdict[Hashable, set[str]](set)  # what both versions violate in each series
 
-        def select(instance: Instance) -> list[str]:
+        def select(instance: PlannedInstance) -> list[str]:
             excluded = shared[instance.series].union(proved if instance.limits.keys() <= sizes.keys() else ())
             return [name for name in self._holding if name not in excluded]
 
@@ -135,7 +135,9 @@ class LargerSystems:
                 instance.states = attempt.states if attempt and attempt.outcome == "holds" else None
                 self._background.drop(self._count_states, instance, names)
 
-    def _count_states(self, check: Check, instance: Instance, names: list[str]) -> tuple[Outcome, int] | None:
+    def _count_states(
+        self, check: Check, instance: PlannedInstance, names: list[str]
+    ) -> tuple[AttemptStatus, int] | None:
         """Search the new version. Return None if that shows anything but a size, and must be repeated for its details."""
         request = evolve(
             self._searching.request, progress=check.options.progress, stopped=check.options.stopped
@@ -156,7 +158,7 @@ class LargerSystems:
         return None
 
     def _check_new(
-        self, searching: Searching, model: Model[Any], instance: Instance, names: list[str]
+        self, searching: Searching, model: Model[Any], instance: PlannedInstance, names: list[str]
     ) -> Result:
         code, is_near = self._faults.new.code, not instance.parts or instance.is_pair
         may_skip = code.has_processes and is_near and type(model) is type(self._new)
@@ -175,7 +177,7 @@ class LargerSystems:
             size and size.crashes is None and {*size.bounded} & {*names} <= {DEADLOCK} for size in sizes
         )
 
-    def _try(self, instance: Instance, names: list[str]) -> WithLarger | None:
+    def _try(self, instance: PlannedInstance, names: list[str]) -> WithLarger | None:
         """Check one instance. Remove the properties from `names` that both versions violate in it."""
         limits = instance.limits
         old, new = self._instantiate(self._old, limits), self._instantiate(self._new, limits)
@@ -229,7 +231,12 @@ class LargerSystems:
         return not {prop.name for prop in self._first.properties if prop.kind in kinds}.issuperset(names)
 
     def _search(
-        self, instance: Instance, old: Model[Any], new: Model[Any], names: list[str], attempt: WithLarger
+        self,
+        instance: PlannedInstance,
+        old: Model[Any],
+        new: Model[Any],
+        names: list[str],
+        attempt: WithLarger,
     ) -> WithLarger:
         call = self._count_states, instance, names
         if self._background.has_child(*call) and (size := self._background.take(*call)) is not None:
@@ -238,7 +245,7 @@ class LargerSystems:
             attempt = self._blame(old, result, names, attempt)
             if attempt.outcome == "violated":
                 return attempt
-        outcome: Outcome = "skipped" if not names else "not finished" if result.stopped else "holds"
+        outcome: AttemptStatus = "skipped" if not names else "not finished" if result.stopped else "holds"
         return evolve(attempt, outcome=outcome, states=result.states.distinct if result.states else None)
 
     def _sample(self, old: Model[Any], new: Model[Any], names: list[str], attempt: WithLarger) -> WithLarger:

@@ -52,7 +52,7 @@ from checker.library.separation import (
 )
 from checker.tools.diff.git_files import Snapshot
 from checker.tools.diff.module_state import ModuleStates
-from checker.tools.diff.twin_classes import TwinLoader, Twins
+from checker.tools.diff.shared_classes import SharedClasses, SharingLoader
 
 _numbers = itertools.count(1)
 
@@ -65,10 +65,13 @@ class VersionModules:
     """
 
     def __init__(
-        self, snapshot: Snapshot | None, shared: dict[str, ModuleType], twins: Twins | None = None
+        self,
+        snapshot: Snapshot | None,
+        shared: dict[str, ModuleType],
+        shared_classes: SharedClasses | None = None,
     ) -> None:
         self.snapshot = snapshot
-        self.twins = twins or {}
+        self.shared_classes = shared_classes or {}
         self.modules: dict[str, ModuleType] = {}
         self.copies: dict[str, ModuleType] = {}
         """Its copies of installed modules; see `CONFIGURED`."""
@@ -132,7 +135,7 @@ class VersionModules:
                     known.loaded[file] = module
                     undo.callback(known.loaded.pop, file, None)
             if self.snapshot is not None:
-                sys.meta_path.insert(0, revision := _RevisionFinder(self.snapshot, self.twins))
+                sys.meta_path.insert(0, revision := _RevisionFinder(self.snapshot, self.shared_classes))
                 undo.callback(sys.meta_path.remove, revision)
             _current.append(self)
             undo.callback(_current.pop)
@@ -232,7 +235,7 @@ def _find_functions(modules: tuple[ModuleType, ...]) -> list[FunctionType]:
     namespaces = {id(vars(each)): vars(each) for each in modules}
     values = (value for names in namespaces.values() for value in names.values())
     classes = [each for each in values if issubclass(type(each), type) and owner_of_class(each) is Owner.USER]
-    gc.collect()  # a class that its twin has replaced
+    gc.collect()  # a class that its counterpart has replaced
     functions = [
         each for each in gc.get_objects() if type(each) is FunctionType and id(each.__globals__) in namespaces
     ]
@@ -346,9 +349,9 @@ class _RevisionFinder(MetaPathFinder):
     library.
     """
 
-    def __init__(self, snapshot: Snapshot, twins: Twins) -> None:
+    def __init__(self, snapshot: Snapshot, shared_classes: SharedClasses) -> None:
         self.snapshot = snapshot
-        self.twins = twins
+        self.shared_classes = shared_classes
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
@@ -368,6 +371,6 @@ class _RevisionFinder(MetaPathFinder):
             raise ModuleNotFoundError(f"No module named {name!r}", name=name)
         if folders and spec.submodule_search_locations is not None:
             spec.submodule_search_locations = list(dict.fromkeys(folders))
-        if spec.origin in self.twins and isinstance(spec.loader, SourceFileLoader):
-            spec.loader = TwinLoader(self.twins, name, spec.loader.path)
+        if spec.origin in self.shared_classes and isinstance(spec.loader, SourceFileLoader):
+            spec.loader = SharingLoader(self.shared_classes, name, spec.loader.path)
         return spec

@@ -35,7 +35,7 @@ from checker.library.packages import list_packages
 from checker.result.result import Package
 from checker.tools.diff.git_files import Snapshot, commit_of, repository_of, snapshot_of, suggest_revisions
 from checker.tools.diff.renames import apply_renames, find_renames
-from checker.tools.diff.twin_classes import TwinLoader, Twins, find_twins
+from checker.tools.diff.shared_classes import SharedClasses, SharingLoader, find_shared_classes
 from checker.tools.diff.version_modules import VersionModules
 
 _REVISION = re.compile(r"(?P<revision>[^:]+):(?P<file>[^:]+\.py)(?P<name>:\w+)?")
@@ -143,38 +143,38 @@ def _load(
     elif not is_path(spec):
         return Version(spec, find(spec))
 
-    def load(twins: Twins, text: str = "") -> tuple[VersionModules, ModuleType]:
-        modules = VersionModules(snapshot, shared, twins)
+    def load(shared_classes: SharedClasses, text: str = "") -> tuple[VersionModules, ModuleType]:
+        modules = VersionModules(snapshot, shared, shared_classes)
         with modules.loading():
-            return modules, load_file(file, spec, partial(TwinLoader, twins, text=text))
+            return modules, load_file(file, spec, partial(SharingLoader, shared_classes, text=text))
 
     if other is None:
         modules, main = load({})
         return Version(spec, model_in(main, reference), modules, main)
-    twin = other.main or sys.modules[other.cls.__module__]
-    if snapshot is None and file.is_file() and _real_file(twin) == os.path.realpath(file):
-        return Version(spec, model_in(twin, reference), other.modules, twin)
+    counterpart = other.main or sys.modules[other.cls.__module__]
+    if snapshot is None and file.is_file() and _real_file(counterpart) == os.path.realpath(file):
+        return Version(spec, model_in(counterpart, reference), other.modules, counterpart)
     loaded = {
         _real_file(module): module
         for module in (*sys.modules.values(), *(other.modules.modules.values() if other.modules else ()))
         if snapshot is not None and owner_of_module(module) not in (Owner.PYTHON, Owner.QUORATE)
     }
     modules, main = load({})
-    renames = find_renames(main, twin, modules.modules.values()) if is_old else {}
+    renames = find_renames(main, counterpart, modules.modules.values()) if is_old else {}
     text = apply_renames(source.module_text(str(main.__file__)), renames) if renames else ""
     if renames:
         modules, main = load({}, text)
 
-    def twin_of(module: ModuleType) -> ModuleType | None:
+    def counterpart_of(module: ModuleType) -> ModuleType | None:
         if module is main:
-            return twin
+            return counterpart
         if snapshot is None or (relative := snapshot.relative(_real_file(module) or os.sep)) is None:
             return None
         path = str(snapshot.repository / relative)
         return loaded.get(os.path.realpath(other.modules.locate(path) if other.modules else path))
 
     files = (module for module in modules.modules.values() if getattr(module, "__file__", None))
-    modules, main = load(find_twins([main, *files], twin_of), text)
+    modules, main = load(find_shared_classes([main, *files], counterpart_of), text)
     return Version(spec, model_in(main, reference), modules, main, tuple(renames.items()))
 
 

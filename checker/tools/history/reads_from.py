@@ -6,7 +6,7 @@ oldest one outside it. If a later read then returns an overwritten value, the se
 on the happens-before paths that show it (Prosser 1993).
 
 The problem is NP-complete, and this search is not exhaustive. No verdict depends on it: `patterns` checks a
-guess for bad patterns, and tries all assignments if there is none. `test_twin.py` compares with the definition.
+guess for bad patterns, and tries all assignments if there is none. `test_oracle.py` compares with the definition.
 """
 
 from __future__ import annotations

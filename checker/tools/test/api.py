@@ -61,7 +61,7 @@ class Settings:
 
 
 @frozen
-class Outcome:
+class ImplementationResult:
     """A result. If there is a violation, `player` has reached it and `saved` is its trace."""
 
     result: Result
@@ -121,7 +121,7 @@ def check_implementation(
 @contextmanager
 def run_test(
     settings: Settings, meter: Meter, on_stage: Callable[[StageResult], None] | None = None
-) -> Iterator[Outcome]:
+) -> Iterator[ImplementationResult]:
     """Run the plan or the replay. The implementation stays open inside the block, for the explorer."""
     require_number("effort", settings.effort, 0)
     require_integer("seed", settings.seed)
@@ -147,7 +147,7 @@ def run_test(
         if isinstance(implementation, InProcess):
             result = evolve(result, packages=list_packages(implementation.adapter))
         if player is None or not player.violations:
-            yield Outcome(result)
+            yield ImplementationResult(result)
             return
         system, stall = player.system, player.stall
         manifest = system.manifest
@@ -156,7 +156,7 @@ def run_test(
         trace = SavedTrace(
             manifest.name, player.violations[0], system.nodes, manifest.network, options, steps, connected
         )
-        yield Outcome(result, player, trace)
+        yield ImplementationResult(result, player, trace)
 
 
 def _search(

@@ -11,9 +11,9 @@ from checker.engine.tables.system import (
     EMPTIES_INBOX,
     GUARDED,
     RESET,
+    EncodedStep,
     Network,
     Numbering,
-    Outcome,
     Place,
     Scope,
     Shared,
@@ -120,7 +120,7 @@ class BoundedTables(_Tables):
             for event, after in self._bounds.admit(self._usages.values[usage], offer, system.manifest)
         ]
 
-    def step(self, local: int, event: int) -> Sequence[Outcome]:
+    def step(self, local: int, event: int) -> Sequence[EncodedStep]:
         """See `Transitions`."""
         number, _, node = decode_event(event)
         effect = self._system.step(local, number)
@@ -179,7 +179,7 @@ class UnboundedTables(_Tables):
         number = self._system.events.number
         return [encode_event(number(event), x.node, x.node) for event, x in self._list_offered(local)]
 
-    def step(self, local: int, event: int) -> Sequence[Outcome]:
+    def step(self, local: int, event: int) -> Sequence[EncodedStep]:
         """See `Transitions`. A message that a node cannot take now stays in the network anyway. Raises `Endless`."""
         number, _, node = decode_event(event)
         effect, node_event = self._system.step(local, number), self._system.events.values[number]

@@ -21,7 +21,7 @@ from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
-from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
+from tests.programs.oracles import by_cpython, by_interpreter, reachable, sampled
 
 
 def agree(source: str, folder: Path, states: int) -> bool:

@@ -36,16 +36,16 @@ def test_the_interpreter_gives_the_letters_of_cpython(model: Any, choose: Choose
     system = ReferenceSystem(letters.declaration)
     for stage in (program, optimise(program), reorder_choices(optimise(program))):
         verify(stage)
-        twin = InterpretedSystem(stage)
+        oracle = InterpretedSystem(stage)
         states = dict.fromkeys(system.initial())
         for state in list(states):
             states.update(dict.fromkeys(after for _, _, after in system.successors(state)))
         seen = set()
         for state in states:
-            assert twin.atoms_of(state) == letters.atoms_of(state)
+            assert oracle.atoms_of(state) == letters.atoms_of(state)
             for action, arguments, after in system.successors(state):
                 for inside in (True, False):
-                    found = twin.marks_of(state, action, arguments, after, inside=inside)
+                    found = oracle.marks_of(state, action, arguments, after, inside=inside)
                     assert found == letters.step(state, action, arguments, after, inside=inside)
                     seen.add(found)
         assert len(seen) > 4

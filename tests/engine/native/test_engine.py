@@ -13,7 +13,7 @@ import pytest
 
 from checker.api import check_model as check
 from checker.api import simulate_model as simulate
-from checker.engine.native.outcome import Outcome
+from checker.engine.native.outcome import ResultReader
 from checker.lang.errors import CallError, SpecError
 from checker.report.text import render
 from checker.result.result import Evidence, Result
@@ -361,13 +361,13 @@ def test_long_behaviours_are_steps_of_the_spec(symmetry: bool, wide: int, search
 def late_after_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
     """The budget's clock jumps two hours ahead when the search has ended and traces are about to be rebuilt."""
     late = SimpleNamespace(monotonic=lambda: time.monotonic() + 7200, process_time=time.process_time)
-    violations = Outcome.violations
+    violations = ResultReader.violations
 
-    def violations_when_late(outcome: Outcome, *, deadlock: bool) -> Any:
+    def violations_when_late(outcome: ResultReader, *, deadlock: bool) -> Any:
         monkeypatch.setattr("checker.engine.search.budget.time", late)
         return violations(outcome, deadlock=deadlock)
 
-    monkeypatch.setattr(Outcome, "violations", violations_when_late)
+    monkeypatch.setattr(ResultReader, "violations", violations_when_late)
 
 
 @pytest.mark.usefixtures("late_after_the_search")

@@ -22,7 +22,7 @@ from quorate import (
 from checker.checking.plan.simulation import Simulation
 from checker.engine.search.options import CheckOptions
 from checker.engine.simulation import runs
-from checker.engine.simulation.cluster import COPY, DELIVER, FIRE, Instance, Taken, Violated
+from checker.engine.simulation.cluster import COPY, DELIVER, FIRE, SimulatedModel, Taken, Violated
 from checker.engine.simulation.shortening import drop_duplicates, repeat
 from checker.frontend.reader import declare_written
 from checker.lang.world import Packet
@@ -140,7 +140,7 @@ class Tally(System[Tallier]):
 @pytest.mark.parametrize("resends", [True, False])
 def test_a_retransmission_replaces_a_duplicate_if_the_protocol_has_one(resends):
     declarations = (declare_written(Tally(resends=resends, duplicating=each)) for each in (True, False))
-    duplicating, real = (Instance(each, each.properties) for each in declarations)
+    duplicating, real = (SimulatedModel(each, each.properties) for each in declarations)
     start = duplicating.start(Random(0))
     sender, to = start[0].world.nodes
     copy = Taken(COPY, (Packet(sender, to, Ping()),), None)

@@ -7,7 +7,7 @@ from typing import Any
 from checker.api import check
 from checker.lang.model import Model
 from checker.result.result import Evidence, PropertyResult, Result
-from tests.engine.temporal.twin import Graph, Lasso, Position
+from tests.engine.temporal.oracle import Graph, Lasso, Position
 
 ENGINES = ("python", "native")
 """Every test of verdicts runs on each of these."""

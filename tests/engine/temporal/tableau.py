@@ -31,7 +31,7 @@ from checker.lang.temporal import (
     Taken,
     Until,
 )
-from tests.engine.temporal.twin import Graph, fairness_of, graph_of
+from tests.engine.temporal.oracle import Graph, fairness_of, graph_of
 
 Node = tuple[int, int]
 """A position's number, and a guess: which of the tableau's formulas are true at the next position."""

@@ -38,8 +38,8 @@ from checker.result.result import Result
 from specs.availability.heartbeat_nodes import HeartbeatNodes
 from tests.engine.temporal.chance import bounded_cases
 from tests.engine.temporal.engines import ENGINES, run, verdicts
+from tests.engine.temporal.oracle import Graph, Position, Step, fairness_of, graph_of, matches
 from tests.engine.temporal.tableau import guesses, refuted
-from tests.engine.temporal.twin import Graph, Position, Step, fairness_of, graph_of, matches
 from tests.engine.temporal.walks import Case, Tree
 
 
@@ -372,7 +372,7 @@ def test_a_cut_loop_is_found_in_a_graph_without_cycles(engine: str) -> None:
     assert doubted(run(Climbing(), engine, properties=["finishes"])) == ["finishes"]
 
 
-# -- against the twin -----------------------------------------------------------------------------
+# -- against the oracle -----------------------------------------------------------------------------
 
 
 @plain
@@ -409,13 +409,13 @@ def looks_ahead(tree: Tree) -> bool:
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too_large],
 )
 @given(bounded_cases)
-def test_a_way_to_break_a_claim_beyond_the_bounds_is_found_where_a_twin_finds_one(case: Case) -> None:
+def test_a_way_to_break_a_claim_beyond_the_bounds_is_found_where_an_oracle_finds_one(case: Case) -> None:
     """Of random models and formulas, by the search and by a tableau."""
     compare(case)
 
 
 def compare(case: Case) -> None:
-    """The search and the twin say the same of what lies beyond."""
+    """The search and the oracle say the same of what lies beyond."""
     assume(not looks_ahead(case.claim))
     declaration, formula = case.declaration(), case.meant(case.walk)
     graph, fairness = graph_of(declaration), fairness_of(declaration)

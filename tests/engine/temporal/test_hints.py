@@ -16,7 +16,7 @@ from checker.engine.temporal.vacuity import trigger_formula
 from checker.lang import Between, Formula, Model, action, evolve, frozen, initial, leads_to, temporal
 from tests.engine.temporal.engines import run
 from tests.engine.temporal.engines import temporal as judged
-from tests.engine.temporal.twin import graph_of
+from tests.engine.temporal.oracle import graph_of
 
 
 @frozen

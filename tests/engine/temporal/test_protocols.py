@@ -13,8 +13,8 @@ from tests.engine.temporal.models.allocators import SchedulingAllocator, SimpleA
 from tests.engine.temporal.models.channels import AlternatingBit, Barrier, Euclid, Handshake
 from tests.engine.temporal.models.mutex import Dijkstra, Peterson, TestAndSet
 from tests.engine.temporal.models.rings import ChangRoberts, Ewd840, Philosophers
-from tests.engine.temporal.tableau import verdicts as twin_verdicts
-from tests.engine.temporal.twin import fairness_of, graph_of
+from tests.engine.temporal.oracle import fairness_of, graph_of
+from tests.engine.temporal.tableau import verdicts as oracle_verdicts
 
 KNOWN: dict[Model[Any], dict[str, bool]] = {
     Peterson(): {
@@ -111,6 +111,6 @@ SMALL = (
 
 
 @pytest.mark.parametrize("model", SMALL, ids=lambda model: type(model).__name__)
-def test_the_twin_knows_the_same_of_small_protocols(model: Model[Any]) -> None:
+def test_the_oracle_knows_the_same_of_small_protocols(model: Model[Any]) -> None:
     """The tableau, which knows no symmetry, says the same of them."""
-    assert holding(run(model)) == twin_verdicts(model)
+    assert holding(run(model)) == oracle_verdicts(model)

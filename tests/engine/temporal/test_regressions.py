@@ -27,7 +27,7 @@ from checker.lang import (
 )
 from tests.engine.temporal.engines import ENGINES, run, shown, verdicts
 from tests.engine.temporal.engines import temporal as judged
-from tests.engine.temporal.tableau import verdicts as twin_verdicts
+from tests.engine.temporal.tableau import verdicts as oracle_verdicts
 from tests.engine.temporal.walks import At, Pairs, Walk
 
 each_engine = pytest.mark.parametrize("engine", ENGINES)
@@ -259,6 +259,6 @@ MODELS = (Roads(), Roundabout(), Ring(), Once(), Grow(), Idle(), Counter())
 
 
 @pytest.mark.parametrize("model", MODELS, ids=lambda model: type(model).__name__)
-def test_the_twin_says_the_same_of_these_models(model: Model[object]) -> None:
+def test_the_oracle_says_the_same_of_these_models(model: Model[object]) -> None:
     """What these tests expect was not only thought out: the tableau says it too."""
-    assert verdicts(model) == twin_verdicts(model)
+    assert verdicts(model) == oracle_verdicts(model)

@@ -35,8 +35,8 @@ from checker.lang import (
 )
 from tests.engine.temporal.engines import ENGINES, lasso_of, run, verdicts
 from tests.engine.temporal.engines import temporal as judged
-from tests.engine.temporal.tableau import verdicts as twin_verdicts
-from tests.engine.temporal.twin import graph_of
+from tests.engine.temporal.oracle import graph_of
+from tests.engine.temporal.tableau import verdicts as oracle_verdicts
 
 each_engine = pytest.mark.parametrize("engine", ENGINES)
 
@@ -324,6 +324,6 @@ MODELS = (Switch(), BothWays(), Constant(), Broadcast(), Juggling(), Watched())
 
 
 @pytest.mark.parametrize("model", MODELS, ids=lambda model: type(model).__name__)
-def test_the_twin_says_the_same_of_these_models(model: Model[object]) -> None:
+def test_the_oracle_says_the_same_of_these_models(model: Model[object]) -> None:
     """What these tests expect was not only thought out: the tableau says it too."""
-    assert verdicts(model) == twin_verdicts(model)
+    assert verdicts(model) == oracle_verdicts(model)

@@ -37,7 +37,7 @@ from checker.lang import (
 )
 from checker.result.exploration import Move
 from tests.engine.temporal.engines import ENGINES, run, verdicts
-from tests.engine.temporal.tableau import verdicts as by_the_twin
+from tests.engine.temporal.tableau import verdicts as by_the_oracle
 
 
 @frozen
@@ -122,7 +122,7 @@ EXPECTED = {
 def test_a_step_belongs_to_all_actions_that_make_it(engine: str, model: Both) -> None:
     """In formulas and in fairness."""
     assert verdicts(model, engine) == EXPECTED
-    assert by_the_twin(model) == EXPECTED
+    assert by_the_oracle(model) == EXPECTED
 
 
 def test_a_replayed_step_belongs_to_all_of_them_too() -> None:
@@ -194,12 +194,12 @@ class Lamps(Model[Room]):
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("symmetry", [True, False])
 def test_symmetry_keeps_apart_what_leads_to_one_orbit(engine: str, symmetry: bool) -> None:
-    """The same verdicts, and those of the twin."""
+    """The same verdicts, and those of the oracle."""
     expected = {"the_clock_lights_some": True, "the_hand_does_all": True, "the_clock_does_all": False}
     result: Any = run(Lamps(), engine, symmetry=symmetry)
     assert (result.symmetry is not None) == symmetry
     assert verdicts(Lamps(), engine, symmetry=symmetry) == expected
-    assert by_the_twin(Lamps()) == expected
+    assert by_the_oracle(Lamps()) == expected
 
 
 @frozen

@@ -39,8 +39,8 @@ from tests.engine.temporal.engines import ENGINES, holding, lasso_of, run, shown
 from tests.engine.temporal.engines import temporal as judged
 from tests.engine.temporal.models.channels import Barrier
 from tests.engine.temporal.models.mutex import TestAndSet
+from tests.engine.temporal.oracle import fairness_of, graph_of
 from tests.engine.temporal.tableau import refuted
-from tests.engine.temporal.twin import fairness_of, graph_of
 
 each_engine = pytest.mark.parametrize("engine", ENGINES)
 

@@ -241,7 +241,7 @@ class Case:
         return formula(model, self.claim)
 
     def meant(self, model: Walk) -> Formula[At]:
-        """The same, with nothing in it that Python looks up late: for the twin."""
+        """The same, with nothing in it that Python looks up late: for the oracle."""
         return formula(model, self.claim, loops=False)
 
     def assumed(self, model: Walk) -> Formula[At]:

@@ -11,9 +11,9 @@ from typing import Any
 from attrs import frozen
 
 from checker.checking.one_check import run_check
+from checker.engine.coroutine_replay.paths import compare_path
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.options import CheckOptions
-from checker.engine.twin.paths import compare_path
 from checker.frontend.declared import Declaration
 from checker.frontend.reader import declare_lowered
 from checker.lang.guesses import restart_if_outgrown

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from checker.api import check
+from checker.engine.coroutine_replay import coverage
 from checker.engine.declare import declare
-from checker.engine.twin import coverage
 from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.result.diagnostics import WarningCode

@@ -217,7 +217,7 @@ def build_model(body, folder):
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize(("code", "body"), [(code, body) for code in ERRORS for body in ERRORS[code]])
 def test_the_lowered_search_reports_the_last_line(code, body, engine, monkeypatch, tmp_path):
-    monkeypatch.setattr("checker.engine.twin.coverage.MAX_TRANSITIONS", 0)
+    monkeypatch.setattr("checker.engine.coroutine_replay.coverage.MAX_TRANSITIONS", 0)
     with pytest.raises(SpecError) as raised:
         check_lowered(build_model(body, tmp_path), engine=engine)
     problem = raised.value.problem

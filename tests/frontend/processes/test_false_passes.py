@@ -89,7 +89,7 @@ RUN = {
 @pytest.fixture(autouse=True)
 def no_samples(monkeypatch):
     """The replay covers only samples of a large model, so the search itself must find each fault."""
-    monkeypatch.setattr("checker.engine.twin.coverage.MAX_TRANSITIONS", 0)
+    monkeypatch.setattr("checker.engine.coroutine_replay.coverage.MAX_TRANSITIONS", 0)
 
 
 def check_body(body, folder):

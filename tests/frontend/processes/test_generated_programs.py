@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
+from checker.engine.coroutine_replay.values import fingerprint
 from checker.engine.reference.system import ReferenceSystem
-from checker.engine.twin.values import fingerprint
 from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import SpecError

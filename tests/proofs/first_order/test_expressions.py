@@ -30,8 +30,8 @@ from checker.proofs.first_order.values import Items, Record, Table, Value, membe
 from checker.proofs.solvers.z3_solver import Z3Solver
 from tests.programs.chance import Chance
 from tests.programs.models import load
+from tests.programs.oracles import sampled
 from tests.programs.predicates import expression, predicates_source
-from tests.programs.twins import sampled
 from tests.proofs.first_order.grounding import Instance
 
 STATES = 24
@@ -60,7 +60,7 @@ def pinned(m: Evaluator, kind: FiniteType, value: Any, members: dict[Variable, i
     return lift(m, kind, value)
 
 
-class Twins:
+class OracleComparison:
     """Some predicates, encoded with the default constants and evaluated in an instance with other ones."""
 
     def __init__(self, expressions: Sequence[str], folder: Path) -> None:
@@ -184,9 +184,9 @@ REFUSED = (
 
 
 def test_what_is_easy_to_get_wrong_is_exact_or_refused(tmp_path: Path) -> None:
-    twins = Twins((*EXACT, *REFUSED), tmp_path)
-    assert twins.differences(nodes=3, top=3) == set()
-    assert tuple(twins.questions) == EXACT
+    comparison = OracleComparison((*EXACT, *REFUSED), tmp_path)
+    assert comparison.differences(nodes=3, top=3) == set()
+    assert tuple(comparison.questions) == EXACT
 
 
 @pytest.mark.parametrize(
@@ -203,6 +203,6 @@ def test_generated_predicates_have_the_values_of_cpython(
 ) -> None:
     chance = Chance.seeded(seed)
     expressions = list(dict.fromkeys(expression(chance, kind) for _ in range(80)))
-    twins = Twins(expressions, tmp_path)
-    assert twins.differences(nodes=nodes, top=top) == set()
-    assert len(twins.questions) > 0.7 * len(expressions)
+    comparison = OracleComparison(expressions, tmp_path)
+    assert comparison.differences(nodes=nodes, top=top) == set()
+    assert len(comparison.questions) > 0.7 * len(expressions)

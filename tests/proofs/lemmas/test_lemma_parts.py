@@ -11,7 +11,7 @@ from checker.api import check_model as check
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.proofs.lemmas.formatting import WIDTH, format_return, merge
-from checker.proofs.lemmas.instance import Instance
+from checker.proofs.lemmas.instance import SizedModel
 from checker.proofs.lemmas.netlist import Netlist, transpose
 from checker.proofs.lemmas.printing import Printer
 from checker.proofs.lemmas.sums import linear_dependencies
@@ -25,7 +25,7 @@ from tests.proofs.locks import FencedLease, Peterson
 
 def instance_of(model):
     declaration = declare(model)
-    return Instance(declaration, compile_model(declaration), (), Session(), None)
+    return SizedModel(declaration, compile_model(declaration), (), Session(), None)
 
 
 def test_netlist_agrees_with_the_circuit():

@@ -1,6 +1,6 @@
 """Generated programs mean the same as formulas, in random states, with what is small and with what is not.
 
-`tests/programs` makes them; the interpreter, which is CPython's twin on them, says what is right.  They never
+`tests/programs` makes them; the interpreter, which is CPython's oracle on them, says what is right.  They never
 raise inside of what ranges over a set: there a formula is stuck where something raises before the members
 that decide, in an order of its own, as the interpreter is in that of Python's hashes.
 """
@@ -28,9 +28,9 @@ from checker.proofs.symbolic.lifting import lift
 from checker.proofs.symbolic.transition_formulas import SymbolicStep
 from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
-from tests.programs.twins import reachable, sampled
+from tests.programs.oracles import reachable, sampled
+from tests.proofs.symbolic.oracles import STUCK, OracleComparison, built, same_in_all
 from tests.proofs.symbolic.pinned import Known, TooManyWays
-from tests.proofs.symbolic.twins import STUCK, Twins, built, same_in_all
 
 
 def compiled(source: str, folder: Path, number: int) -> tuple[Program, list[Any]] | None:
@@ -52,11 +52,11 @@ def agree(source: str, folder: Path, number: int = 16, *, passes: bool = False) 
         return False
     program = found[0]
     try:
-        same_in_all(Twins.of(program), found[1])
+        same_in_all(OracleComparison.of(program), found[1])
         if passes:
             for one in PASSES:
                 program = one(program)
-            same_in_all(Twins.of(program), found[1])
+            same_in_all(OracleComparison.of(program), found[1])
     except (TooLarge, TooManyWays):
         return False
     return True
@@ -108,9 +108,9 @@ def test_programs_mean_the_same_in_every_representation(
 # -- all that a solver finds ----------------------------------------------------------------------
 
 
-def solved(twins: Twins, solver: Z3Solver, step: SymbolicStep, pin: Known) -> set[Any]:
+def solved(comparison: OracleComparison, solver: Z3Solver, step: SymbolicStep, pin: Known) -> set[Any]:
     """Every successor of a state by a step: asked for again and again, but for those that were found."""
-    circuit, model = twins.model.circuit, twins.model
+    circuit, model = comparison.model.circuit, comparison.model
     here = [variable if value else -variable for variable, value in pin.items()]
     found: set[Any] = set()
     blocked: list[int] = []
@@ -121,7 +121,7 @@ def solved(twins: Twins, solver: Z3Solver, step: SymbolicStep, pin: Known) -> se
             return found
         state = model.state(answer.assignment, step.outcome)
         assert state not in found
-        assert model.is_true(answer.assignment, step.within) == (twins.system.fault(state, None) is None)
+        assert model.is_true(answer.assignment, step.within) == (comparison.system.fault(state, None) is None)
         found.add(state)
         blocked.append(-model.same(step.outcome, lift(model.program.state, state)))
         assert circuit.size < 400_000
@@ -133,19 +133,19 @@ def test_a_solver_finds_every_successor_and_no_other(seed: int, tmp_path: Path) 
     made = compiled(model_source(Chance.seeded(seed)), tmp_path, 6)
     if made is None:
         return
-    twins = Twins.of(made[0])
-    unknown = twins.model.fresh_state("s")
-    with Z3Solver(twins.model.circuit) as solver:
+    comparison = OracleComparison.of(made[0])
+    unknown = comparison.model.fresh_state("s")
+    with Z3Solver(comparison.model.circuit) as solver:
         solver.require(unknown.valid)
-        for place, action in enumerate(twins.program.actions):
-            step, _ = built(twins, lambda a=action: twins.model.step(a, unknown.value))
-            for state, pin in zip(made[1], twins.pins(made[1], unknown.value), strict=True):
-                expected = twins.interpreted(place, state)
+        for place, action in enumerate(comparison.program.actions):
+            step, _ = built(comparison, lambda a=action: comparison.model.step(a, unknown.value))
+            for state, pin in zip(made[1], comparison.pins(made[1], unknown.value), strict=True):
+                expected = comparison.interpreted(place, state)
                 here = [variable if value else -variable for variable, value in pin.items()]
                 stuck = solver.check([*here, step.stuck]).status == "sat"
                 assert stuck == (expected == STUCK)
                 if not stuck:
-                    assert solved(twins, solver, step, pin) == expected
+                    assert solved(comparison, solver, step, pin) == expected
 
 
 @pytest.mark.parametrize("seed", range(40))
@@ -154,13 +154,13 @@ def test_a_solver_finds_every_initial_state(seed: int, tmp_path: Path) -> None:
     made = compiled(model_source(Chance.seeded(seed)), tmp_path, 1)
     if made is None:
         return
-    twins = Twins.of(made[0])
-    with Z3Solver(twins.model.circuit) as solver:
-        steps = list(twins.model.initial())
-        found = [solved(twins, solver, step, {}) for step in steps]
+    comparison = OracleComparison.of(made[0])
+    with Z3Solver(comparison.model.circuit) as solver:
+        steps = list(comparison.model.initial())
+        found = [solved(comparison, solver, step, {}) for step in steps]
         stuck = any(solver.check([step.stuck]).status == "sat" for step in steps)
     try:
-        expected = set(twins.system.initial())
+        expected = set(comparison.system.initial())
     except Stuck:
         assert stuck
     else:

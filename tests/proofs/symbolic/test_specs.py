@@ -14,9 +14,9 @@ import pytest
 from checker.compiler.compile_model import compile_model
 from checker.library.discovery import library
 from tests.compiler.interpreter.system import InterpretedSystem
-from tests.compiler.interpreter.test_twins import BROKEN, declared
+from tests.compiler.interpreter.test_against_cpython import BROKEN, declared
 from tests.manifest import PYTHON_ONLY, TOO_LARGE
-from tests.proofs.symbolic.twins import Twins, same_in_all
+from tests.proofs.symbolic.oracles import OracleComparison, same_in_all
 
 SPECS = [entry.id for entry in library()[0] if entry.id not in PYTHON_ONLY | TOO_LARGE]
 
@@ -68,9 +68,9 @@ def walked(system: InterpretedSystem, walks: int, steps: int) -> list[Any]:
 
 
 def agree(spec: str, constants: dict[str, Any], walks: int) -> None:
-    twins = Twins.of(compile_model(declared(spec, constants)))
-    states = walked(twins.system, walks, 30)
-    same_in_all(twins, states, enabled=spec.startswith(FEW_SUBSETS) or constants.get("nodes") == 2)
+    comparison = OracleComparison.of(compile_model(declared(spec, constants)))
+    states = walked(comparison.system, walks, 30)
+    same_in_all(comparison, states, enabled=spec.startswith(FEW_SUBSETS) or constants.get("nodes") == 2)
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from attrs import evolve
 from checker.tools.history import Operation, Outcome, judge
 from tests.tools.history import brute
 from tests.tools.history.random_histories import history
-from tests.tools.history.test_twin import INITIAL, LOCAL
+from tests.tools.history.test_oracle import INITIAL, LOCAL
 from tests.tools.history.test_violations import with_free
 
 SEEN: dict[str, tuple[tuple[str, Any], tuple[str, Any]]] = {

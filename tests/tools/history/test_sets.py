@@ -16,7 +16,7 @@ from checker.tools.history.objects import UNDECIDED, Contradiction
 from checker.tools.history.objects.sets import Set
 from tests.tools.history import brute
 from tests.tools.history.random_histories import history
-from tests.tools.history.test_twin import LOCAL
+from tests.tools.history.test_oracle import LOCAL
 
 
 def growing(seed: int, *, once: bool, many: int = 6) -> list[Operation]:

@@ -12,7 +12,7 @@ from checker.tools.history import Operation, Outcome, judge
 from checker.tools.history.operations import freed
 from tests.tools.history import brute
 from tests.tools.history.random_histories import history
-from tests.tools.history.test_twin import INITIAL, LOCAL
+from tests.tools.history.test_oracle import INITIAL, LOCAL
 
 
 def with_free(operations: Sequence[Operation], bound: Sequence[Operation]) -> list[Operation]:

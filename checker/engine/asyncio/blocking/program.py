@@ -27,7 +27,7 @@ from checker.engine.asyncio.blocking.forks import Template
 from checker.engine.asyncio.blocking.messages import Channel, DeadlineError, Kind, Message, RemoteCall
 from checker.engine.asyncio.context import Context, is_in_package
 from checker.engine.asyncio.loop import Member, member
-from checker.engine.asyncio.run import Instance, Run
+from checker.engine.asyncio.run import ProcessCopy, Run
 from checker.engine.asyncio.shared_state import View
 from checker.engine.asyncio.snapshots import Placeholder, freeze, thaw
 from checker.frontend.code_tracer import CodeTracer
@@ -105,7 +105,7 @@ class Programs:
 
         contextvars.Context().run(run)
 
-    def begin(self, instance: Instance, incarnation: int) -> Point:
+    def begin(self, instance: ProcessCopy, incarnation: int) -> Point:
         """Return the first request of a process."""
         start = f"{instance.name} {incarnation}", instance.process, instance.identity
         if start not in self._roots:
@@ -160,7 +160,7 @@ class Programs:
         return channel
 
 
-async def drive(run: Run, instance: Instance) -> None:
+async def drive(run: Run, instance: ProcessCopy) -> None:
     """Be a blocking process. All of its state is the `point` of its member."""
     own = member.get()
     if run.context.programs is None:

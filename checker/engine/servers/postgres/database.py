@@ -150,7 +150,7 @@ class State(NamedTuple):
     before_wait: int | None = None
 
 
-class Outcome(NamedTuple):
+class EventResult(NamedTuple):
     """The result of an event. Without a `reply`, the statement waits."""
 
     reply: bytes | None
@@ -172,7 +172,7 @@ class Database:
         self._time: int | None = None
         self._seed: int | None = None
         self._tied: set[str] = set()
-        self._memo: dict[tuple[int, Event], Outcome] = {}
+        self._memo: dict[tuple[int, Event], EventResult] = {}
         self._predictions: dict[Event, bytes | None] = {}
         self._repeated: set[str] = set()
         self._writes: dict[Event, tuple[frozenset[str], int, int]] = {}
@@ -236,13 +236,13 @@ class Database:
 
     # -- steps --
 
-    def step(self, version: int, event: Event) -> Outcome:
+    def step(self, version: int, event: Event) -> EventResult:
         """Return the outcome of an event in a state."""
         if (version, event) not in self._memo:
             self._memo[version, event] = self._overtake(version, event) or self._examine(version, event)
         return self._memo[version, event]
 
-    def _overtake(self, version: int, event: Event) -> Outcome | None:
+    def _overtake(self, version: int, event: Event) -> EventResult | None:
         """Take an event before the last waiter's statement, if that is the same."""
         state = self.states[version]
         if state.before_wait is None:
@@ -275,7 +275,7 @@ class Database:
         )
         return early._replace(version=late) if is_same else None
 
-    def _examine(self, version: int, event: Event) -> Outcome:
+    def _examine(self, version: int, event: Event) -> EventResult:
         """Compute an outcome, and look for what else it may depend on."""
         outcome = self._compute(version, event)
         sql = read_sql(event.action.messages) if isinstance(event.action, Request) else ""
@@ -365,7 +365,7 @@ class Database:
                 raise _nondeterministic(event)
             self.tables.note_writes(*self._writes[event])
 
-    def _compute(self, version: int, event: Event) -> Outcome:
+    def _compute(self, version: int, event: Event) -> EventResult:
         self._load(version)
         state, client, action = self.states[version], event.client, event.action
         before = state.busy.get(client)
@@ -404,10 +404,10 @@ class Database:
             if before is None and (is_pure or statement.is_preparation) and not has_effect:
                 self._assigned[client].ask("ROLLBACK")  # its held requests come again with the next one
                 self._loaded = version
-                return Outcome(reply, version, notices, found)
+                return EventResult(reply, version, notices, found)
             if before and is_pure and not action.held and "snapshot" not in locks and _is_whole(action):
                 self._loaded = version
-                return Outcome(reply, version, notices, found)
+                return EventResult(reply, version, notices, found)
         after = self._describe(state, event, reply, statement, activity)
         is_untouched = not (
             seen.locked or seen.runs_program or written - tables.keys() or "SIRead" in str(locks)
@@ -421,7 +421,7 @@ class Database:
             self.states.append(after)
         # An index finds an updated row at its old position, and a restored one at its new. Every run must see the same.
         self._loaded = version if after.log else None
-        return Outcome(reply, version, notices, found)
+        return EventResult(reply, version, notices, found)
 
     def _describe_session(
         self,

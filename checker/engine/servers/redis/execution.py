@@ -24,7 +24,7 @@ _CACHE_SIZE = 50_000
 
 
 @dataclass(frozen=True)
-class Outcome:
+class CommandResult:
     """The result of a command. It is cached, so copy what may be changed."""
 
     reply: Reply
@@ -42,10 +42,10 @@ class _ChoiceNeeded(Exception):
         self.options = options
 
 
-def run_command(setup: Setup, command: Command, protocol: int) -> Outcome:
+def run_command(setup: Setup, command: Command, protocol: int) -> CommandResult:
     """Compute a command without blocking, and `choose` among its random outcomes. A clock reading counts as a choice."""
     choices: tuple[Any, ...] = ()
-    while not isinstance(result := _compute(setup, command, protocol, choices), Outcome):
+    while not isinstance(result := _compute(setup, command, protocol, choices), CommandResult):
         choices += (read_clock(result) if isinstance(result, Use) else choose(result),)
     return result
 
@@ -73,7 +73,7 @@ def _compute(
     command: Command,
     protocol: int,
     choices: tuple[Any, ...],
-) -> Outcome | tuple[Any, ...] | Use:
+) -> CommandResult | tuple[Any, ...] | Use:
     """Return the outcome, or the options of the next choice if `choices` has too few."""
     remaining = list(choices)
     limits: list[str] = []
@@ -97,7 +97,7 @@ def _compute(
         except _ChoiceNeeded as choice:
             return choice.options
         data, ttls = read_keys(server.channels[2])
-        return Outcome(
+        return CommandResult(
             reply,
             data,
             ttls,

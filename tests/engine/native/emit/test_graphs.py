@@ -24,9 +24,9 @@ from checker.engine.native.search_program import compile_for_search
 from checker.frontend.declared import Declaration
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.resolve import Resolver
-from tests.compiler.interpreter.test_twins import INSTANCES, declared, marked
+from tests.compiler.interpreter.test_against_cpython import INSTANCES, declared, marked
 from tests.engine.native.emit.harness import WARNINGS
-from tests.programs.twins import RAISES, by_cpython, reachable, sampled
+from tests.programs.oracles import RAISES, by_cpython, reachable, sampled
 
 RUNTIME = Path(__file__).resolve().parents[4] / "checker" / "engine" / "native" / "runtime"
 BEYOND = "beyond the boundary"

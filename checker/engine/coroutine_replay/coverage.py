@@ -9,7 +9,7 @@ a line rather than to a state: `old = reply` lowered as `old = 0` shows for any 
 needs a rare value. `checking.exactness` warns of the actions and lines that it did not reach. The budgets count
 transitions, so every run replays the same ones.
 
-In tests/frontend/processes, test_twin.py plants mistakes in generated code, and test_coverage.py hides rare branches.
+In tests/frontend/processes, test_coroutine_replay.py plants mistakes in generated code, and test_coverage.py hides rare branches.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.engine.coroutine_replay.frontier import Frontier
+from checker.engine.coroutine_replay.paths import compare_path
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import State
-from checker.engine.twin.frontier import Frontier
-from checker.engine.twin.paths import compare_path
 from checker.frontend.declared import Declaration
 from checker.frontend.owners import is_spec_file
 from checker.lang import source

@@ -15,11 +15,11 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.engine.coroutine_replay.frontier import Frontier
+from checker.engine.coroutine_replay.values import ATOMS, fingerprint, walk
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.reference.witnesses import Enumerator
 from checker.engine.search.system import State
-from checker.engine.twin.frontier import Frontier
-from checker.engine.twin.values import ATOMS, fingerprint, walk
 from checker.frontend import misuse
 from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.parameters import Parameter

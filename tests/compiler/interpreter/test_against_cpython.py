@@ -33,7 +33,7 @@ from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.conftest import Golden
 from tests.manifest import PYTHON_ONLY
-from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
+from tests.programs.oracles import by_cpython, by_interpreter, reachable, sampled
 
 ENTRIES = [entry for entry in library()[0] if entry.id not in PYTHON_ONLY]
 SPECS = [entry.id for entry in ENTRIES]

@@ -14,15 +14,22 @@ from contextlib import nullcontext
 from types import FrameType
 from typing import Any
 
+from checker.engine.coroutine_replay.execution import (
+    Address,
+    Blocked,
+    Call,
+    Execution,
+    RealMove,
+    RunningProcess,
+)
+from checker.engine.coroutine_replay.records import Named, ReplayedStep
+from checker.engine.coroutine_replay.tasks import Thread
+from checker.engine.coroutine_replay.values import fingerprint, walk
 from checker.engine.reference.faults import describe_exception
 from checker.engine.reference.system import ReferenceSystem
-from checker.engine.twin.execution import Address, Blocked, Call, Execution, Instance, RealMove
-from checker.engine.twin.records import Named, ReplayedStep
-from checker.engine.twin.tasks import Thread
-from checker.engine.twin.values import fingerprint, walk
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.bindings import ITEM, Path
-from checker.frontend.lowering.lowered import Await, Join, Lowering, Outcome, ProcessStep
+from checker.frontend.lowering.lowered import Await, Join, Lowering, ProcessStep, Resumption
 from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, MisuseError, SpecError
@@ -37,7 +44,7 @@ EarlyReads = set[tuple[Location, str]]
 """Each `gather` whose task the model starts at once although it gets an object of the state, with the object's field."""
 
 
-class Twin:
+class Comparison:
     """The real processes of a model, in the state that the model has reached by the same steps.
 
     `expected` is that state of the model, thawed. `offered` holds the options of each choice in the last step.
@@ -53,7 +60,7 @@ class Twin:
         self._at: Location | None = None
         self._has_raced = False
         instances = [
-            Instance(process, identity)
+            RunningProcess(process, identity)
             for process in lowering.processes
             for identity in (
                 [(me,) for me in getattr(self.expected, process.field)] if process.identity else [()]
@@ -92,7 +99,7 @@ class Twin:
         index = [(instance.process, instance.identity) for instance in self.real.instances].index(
             (process, identity)
         )
-        is_late = step.outcome in (Outcome.LATE, Outcome.DROPPED)
+        is_late = step.outcome in (Resumption.LATE, Resumption.DROPPED)
         field = (process.late if is_late else step.start and step.start.gather) or process.field
         choices = [
             value
@@ -129,7 +136,7 @@ class Twin:
         self.expected = thaw(self.declaration.state, move.state)
         call = self._take(real_move, choices)
         self._compare([instance])
-        frame = self._frames(instance).get(real_move.address) if step.outcome is not Outcome.LATE else None
+        frame = self._frames(instance).get(real_move.address) if step.outcome is not Resumption.LATE else None
         end = self.lowering.awaits.get(type(frame))
         values = () if end is None else self._locals(instance.threads[real_move.address], end)
         identity = instance.identity[0] if instance.identity else None
@@ -154,7 +161,7 @@ class Twin:
         instance, call = self.real.instances[move.instance], None
         thread = instance.threads.get(move.address)
         self._has_raced = (
-            move.outcome is Outcome.EXPIRES and thread is not None and _races_in_wait_for(thread)
+            move.outcome is Resumption.EXPIRES and thread is not None and _races_in_wait_for(thread)
         )
 
         def decide(options: Collection[Any]) -> Any:
@@ -185,7 +192,7 @@ class Twin:
             raise self.mismatch(f"the real coroutines make {len(self.offered)} choices, not {len(choices)}")
         return call
 
-    def _catch_up(self, instance: Instance) -> None:
+    def _catch_up(self, instance: RunningProcess) -> None:
         """Run each thread past a start or a reply at which the model does not end a step."""
         frames, pending = self._frames(instance), list(instance.threads.items())
         for address, thread in pending:
@@ -238,15 +245,15 @@ class Twin:
 
     # -- the model's state --
 
-    def _own(self, instance: Instance, field: str) -> Any:
+    def _own(self, instance: RunningProcess, field: str) -> Any:
         value = getattr(self.expected, field)
         return value[instance.identity[0]] if instance.identity else value
 
-    def _failure(self, instance: Instance) -> str:
+    def _failure(self, instance: RunningProcess) -> str:
         frame = self._own(instance, instance.process.field)
         return "" if type(frame) in self.lowering.awaits else getattr(frame, "reason", "")
 
-    def _frames(self, instance: Instance) -> dict[Address, Any]:
+    def _frames(self, instance: RunningProcess) -> dict[Address, Any]:
         """Return the frame of each thread of a process."""
         process, main = instance.process, self._own(instance, instance.process.field)
         frames = {Address(process.field): main} if type(main) in self.lowering.awaits else {}
@@ -257,7 +264,7 @@ class Twin:
 
     # -- comparisons --
 
-    def _compare(self, instances: Sequence[Instance]) -> None:
+    def _compare(self, instances: Sequence[RunningProcess]) -> None:
         for instance in instances:
             self._compare_process(instance)
         for name in self._shared:
@@ -267,7 +274,7 @@ class Twin:
                 f"the number of {budget}", spent, getattr(self.expected, f"{budget}_so_far", 0)
             )
 
-    def _compare_process(self, instance: Instance) -> None:
+    def _compare_process(self, instance: RunningProcess) -> None:
         frames, failure, error = self._frames(instance), self._failure(instance), instance.failure
         real = "" if error is None else f"uncaught {type(error).__name__}"
         if real != failure and not (failure.startswith("assert ") and isinstance(error, AssertionError)):

@@ -80,43 +80,43 @@ def search(graph: Graph, order: Order, *properties: str) -> ExhaustiveSearch:
 
 @given(graphs())
 @settings(max_examples=300, deadline=None)
-def test_breadth_first_agrees_with_the_twin(graph: Graph) -> None:
+def test_breadth_first_agrees_with_the_oracle(graph: Graph) -> None:
     """The same states in the same levels, and the same numbers."""
-    twin, run = Explored(graph), search(graph, "bfs", DEADLOCK)
+    oracle, run = Explored(graph), search(graph, "bfs", DEADLOCK)
     found = run.run()
-    assert {s.vertex: depth for s, depth in zip(run.states, run._depths, strict=True)} == twin.levels
-    assert found.distinct == len(twin.levels)
-    assert found.generated == twin.generated
-    assert found.depth == max(twin.levels.values(), default=0)
-    assert dict(enumerate(found.levels, start=1)) == Counter(twin.levels.values())
+    assert {s.vertex: depth for s, depth in zip(run.states, run._depths, strict=True)} == oracle.levels
+    assert found.distinct == len(oracle.levels)
+    assert found.generated == oracle.generated
+    assert found.depth == max(oracle.levels.values(), default=0)
+    assert dict(enumerate(found.levels, start=1)) == Counter(oracle.levels.values())
     assert found.complete_depth == found.depth
-    assert (found.stuttering.states if found.stuttering else 0) == len(twin.stuttering)
-    assert sum(bound.times for bound in found.bounds) == twin.outside
+    assert (found.stuttering.states if found.stuttering else 0) == len(oracle.stuttering)
+    assert sum(bound.times for bound in found.bounds) == oracle.outside
     assert found.stopped is None
 
 
 @given(graphs())
 @settings(max_examples=300, deadline=None)
-def test_depth_first_agrees_with_the_twin(graph: Graph) -> None:
+def test_depth_first_agrees_with_the_oracle(graph: Graph) -> None:
     """Another order, the same states and the same number generated."""
-    twin, run = Explored(graph), search(graph, "dfs")
+    oracle, run = Explored(graph), search(graph, "dfs")
     found = run.run()
-    assert {s.vertex for s in run.states} == set(twin.levels)
-    assert len(run.states) == len(twin.levels)
-    assert found.generated == twin.generated
-    assert sum(bound.times for bound in found.bounds) == twin.outside
+    assert {s.vertex for s in run.states} == set(oracle.levels)
+    assert len(run.states) == len(oracle.levels)
+    assert found.generated == oracle.generated
+    assert sum(bound.times for bound in found.bounds) == oracle.outside
 
 
 @given(graphs())
 @settings(max_examples=300, deadline=None)
 def test_the_counterexample_is_a_shortest_path_of_the_graph(graph: Graph) -> None:
     """Breadth first finds a violation exactly where there is one, by a path of minimal length."""
-    twin = Explored(graph)
+    oracle = Explored(graph)
     result = check(graph, properties=["avoids_the_forbidden"])["avoids_the_forbidden"]
-    assert (result.verdict.evidence is Evidence.VIOLATED) == bool(twin.forbidden_at)
+    assert (result.verdict.evidence is Evidence.VIOLATED) == bool(oracle.forbidden_at)
     if result.trace is not None:
         path = [step.state.vertex for step in result.trace.steps]
-        assert len(path) == min(twin.forbidden_at)
+        assert len(path) == min(oracle.forbidden_at)
         assert path[0] in graph.starts
         assert path[-1] in graph.forbidden
         assert all(edge in graph.edges for edge in pairwise(path))
@@ -124,13 +124,13 @@ def test_the_counterexample_is_a_shortest_path_of_the_graph(graph: Graph) -> Non
 
 @given(graphs(), st.sampled_from(["bfs", "dfs"]))
 @settings(max_examples=300, deadline=None)
-def test_deadlocks_are_those_of_the_twin(graph: Graph, order: Order) -> None:
+def test_deadlocks_are_those_of_the_oracle(graph: Graph, order: Order) -> None:
     """A state without successors that is no end is a deadlock; one behind a wall is not looked at."""
-    twin = Explored(graph)
+    oracle = Explored(graph)
     found = search(graph, order, DEADLOCK).run()
-    assert bool(found.violations) == bool(twin.deadlocks)
+    assert bool(found.violations) == bool(oracle.deadlocks)
     if found.violations:
-        assert found.violations[0].behaviour[-1].state.vertex in twin.deadlocks
+        assert found.violations[0].behaviour[-1].state.vertex in oracle.deadlocks
 
 
 @given(graphs(), st.integers(0, 5))

@@ -10,10 +10,10 @@ from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout
 from io import StringIO
 from typing import Any, Literal, TypeVar
 
-from checker.engine.twin.comparison import EarlyReads, Twin
-from checker.engine.twin.execution import Blocked, RealMove
-from checker.engine.twin.records import ReplayedStep
-from checker.engine.twin.values import fingerprint
+from checker.engine.coroutine_replay.comparison import Comparison, EarlyReads
+from checker.engine.coroutine_replay.execution import Blocked, RealMove
+from checker.engine.coroutine_replay.records import ReplayedStep
+from checker.engine.coroutine_replay.values import fingerprint
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.processes import scheduler, wait_until
@@ -26,8 +26,8 @@ def follow_path(declaration: Declaration, behaviour: Sequence[Move]) -> tuple[Re
     """Replay a behaviour from an initial state, and return what happened in each step."""
 
     def replay() -> tuple[ReplayedStep | None, ...]:
-        with _twin(declaration, behaviour[:1]) as twin:
-            return None, *map(twin.follow, behaviour[1:])
+        with _start_comparison(declaration, behaviour[:1]) as comparison:
+            return None, *map(comparison.follow, behaviour[1:])
 
     return _run_silently(replay)
 
@@ -44,34 +44,39 @@ def compare_path(
 
     def compare() -> EarlyReads:
         suspects: list[tuple[int, RealMove, list[Any]]] = []
-        with _twin(declaration, path[:1]) as twin:
+        with _start_comparison(declaration, path[:1]) as comparison:
             for position, following in enumerate([*path[1:], None]):
                 known = [
-                    twin.translate(step, option)
+                    comparison.translate(step, option)
                     for option in options.get(position, ())
-                    if (step := twin.step_of(option))
+                    if (step := comparison.step_of(option))
                 ]
                 if position in options:
-                    missing = [move for move in twin.real.moves() if all(move != other for other, _ in known)]
-                    suspects += [(position, move, []) for move in missing if not twin.real.is_waiting(move)]
+                    missing = [
+                        move for move in comparison.real.moves() if all(move != other for other, _ in known)
+                    ]
+                    suspects += [
+                        (position, move, []) for move in missing if not comparison.real.is_waiting(move)
+                    ]
                 if following is None:
                     break
-                step = twin.step_of(following) if position in options else None
-                taken = step and twin.translate(step, following)
-                twin.follow(following)
+                step = comparison.step_of(following) if position in options else None
+                taken = step and comparison.translate(step, following)
+                comparison.follow(following)
                 if taken:
                     move, choices = taken
                     made = [other for known_move, other in known if known_move == move]
                     suspects += [
                         (position, move, alternative)
-                        for alternative in _other_choices(choices, twin.offered, made)
+                        for alternative in _other_choices(choices, comparison.offered, made)
                     ]
-        early_reads = twin.early_reads
+        early_reads = comparison.early_reads
         while suspects:
             position, move, choices = suspects.pop()
-            with _twin(declaration, path[: position + 1]) as twin:
+            with _start_comparison(declaration, path[: position + 1]) as comparison:
                 suspects += [
-                    (position, move, alternative) for alternative in _require_blocked(twin, move, choices)
+                    (position, move, alternative)
+                    for alternative in _require_blocked(comparison, move, choices)
                 ]
         return early_reads
 
@@ -88,7 +93,7 @@ def _other_choices(
         yield from (candidate for candidate in candidates if fingerprint(candidate) not in prefixes)
 
 
-def _require_blocked(twin: Twin, move: RealMove, choices: list[Any]) -> list[list[Any]]:
+def _require_blocked(comparison: Comparison, move: RealMove, choices: list[Any]) -> list[list[Any]]:
     """Try a move that the model lacks. If it needs one more choice, return the sequences that remain to be tried."""
     pending = choices[::-1]
     longer: list[list[Any]] = []
@@ -101,28 +106,28 @@ def _require_blocked(twin: Twin, move: RealMove, choices: list[Any]) -> list[lis
             raise Blocked
         return {fingerprint(option): option for option in options}[fingerprint(pending.pop())]
 
-    twin.real.decide, at = decide, twin.location_of(move)
+    comparison.real.decide, at = decide, comparison.location_of(move)
     try:
-        twin.real.take(move)
+        comparison.real.take(move)
     except Blocked:
         return longer
     outcome = f" ({move.outcome})" if move.outcome else ""
-    raise twin.mismatch(
+    raise comparison.mismatch(
         f"the real coroutines can take a step{outcome} with the choices {choices}, and the model cannot", at
     )
 
 
 @contextmanager
-def _twin(declaration: Declaration, path: Sequence[Move]) -> Iterator[Twin]:
+def _start_comparison(declaration: Declaration, path: Sequence[Move]) -> Iterator[Comparison]:
     """Start the real processes, and take them along a behaviour."""
     lowering = lowering_of(declaration.model)
     assert lowering is not None
-    twin = Twin(declaration, lowering, path[0].state)
-    with closing(twin.real):
-        twin.begin()
+    comparison = Comparison(declaration, lowering, path[0].state)
+    with closing(comparison.real):
+        comparison.begin()
         for move in path[1:]:
-            twin.follow(move)
-        yield twin
+            comparison.follow(move)
+        yield comparison
 
 
 def _run_silently(function: Callable[[], T]) -> T:

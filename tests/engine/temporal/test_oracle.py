@@ -22,8 +22,8 @@ from checker.lang.temporal import Fair
 from checker.result.exploration import Move, TemporalOutcome
 from checker.result.result import Evidence
 from tests.engine.temporal.chance import cases
+from tests.engine.temporal.oracle import Graph, Lasso, Position, Step, fairness_of, graph_of, lassos
 from tests.engine.temporal.tableau import guesses, refuted, subformulas
-from tests.engine.temporal.twin import Graph, Lasso, Position, Step, fairness_of, graph_of, lassos
 from tests.engine.temporal.walks import Case, Walk
 from tests.engine.temporal.walks import formula as formula_of
 
@@ -44,7 +44,7 @@ def found_by_search(case: Case, graph: Graph) -> TemporalOutcome:
 
 
 def as_lasso(case: Case, graph: Graph, moves: tuple[Move, ...], loop: int) -> Lasso:
-    """A lasso that was found, made of the twin's own steps; fails where one of them is none."""
+    """A lasso that was found, made of the oracle's own steps; fails where one of them is none."""
     names = [action.name for action in case.declaration().actions]
     states = [move.state for move in moves]
     assert states[0] in graph.initial
@@ -144,7 +144,7 @@ def compare(case: Case) -> bool:
 
 @settings(max_examples=200, deadline=None, suppress_health_check=QUIET)
 @given(cases)
-def test_the_search_agrees_with_an_exact_twin(case: Case) -> None:
+def test_the_search_agrees_with_an_exact_oracle(case: Case) -> None:
     """A claim holds by the search where it holds by the tableau; a lasso that is shown refutes it."""
     compare(case)
 
@@ -166,8 +166,8 @@ def test_no_short_lasso_refutes_what_holds(case: Case) -> None:
 
 @settings(max_examples=60, deadline=None, suppress_health_check=QUIET)
 @given(cases)
-def test_the_whole_check_agrees_with_the_twin(case: Case) -> None:
-    """`check` of the model, hints and all, says what the twin says; it shows the lasso that was found."""
+def test_the_whole_check_agrees_with_the_oracle(case: Case) -> None:
+    """`check` of the model, hints and all, says what the oracle says; it shows the lasso that was found."""
     formula = case.meant(case.walk)
     assume(guesses(formula) <= MOST_GUESSES)
     result = check(case.model(), engine="python", deadlock=False)

@@ -3,7 +3,7 @@
     first import ──► find the unchanged classes ──► second import, with the other version's classes
 
 States of two versions are comparable only if they use the same classes. An unchanged class is therefore
-replaced by the other version's (its twin) before any later statement in the file uses it. Models are never
+replaced by the other version's (its counterpart) before any later statement in the file uses it. Models are never
 replaced, since they are the subject of the comparison.
 """
 
@@ -20,18 +20,18 @@ from checker.lang import source
 from checker.lang.model import Universe
 from checker.library.spec_imports import require_readable
 
-TWINS = "__quorate_twins__"
+SHARED_CLASSES = "__quorate_shared_classes__"
 
-Twins = Mapping[str, Mapping[str, type[Any]]]
+SharedClasses = Mapping[str, Mapping[str, type[Any]]]
 """The classes to reuse from the other version, by file and class name."""
 
 
-class TwinLoader(SourceFileLoader):
+class SharingLoader(SourceFileLoader):
     """Loads a module, replacing some classes immediately after their definitions. `text` replaces its source."""
 
-    def __init__(self, twins: Twins, name: str, path: str, text: str = "") -> None:
+    def __init__(self, shared_classes: SharedClasses, name: str, path: str, text: str = "") -> None:
         super().__init__(name, path)
-        self.twins, self.text = twins.get(path, {}), text
+        self.shared_classes, self.text = shared_classes.get(path, {}), text
 
     def get_code(self, fullname: str) -> CodeType:
         """Compile the module from source, without writing a bytecode cache."""
@@ -42,32 +42,34 @@ class TwinLoader(SourceFileLoader):
         return compile(tree, self.path, "exec", dont_inherit=True)
 
     def _replace(self, statement: ast.stmt) -> Iterator[ast.stmt]:
-        if isinstance(statement, ast.ClassDef) and statement.name in self.twins:
-            for assignment in ast.parse(f"{statement.name} = {TWINS}[{statement.name!r}]").body:
+        if isinstance(statement, ast.ClassDef) and statement.name in self.shared_classes:
+            for assignment in ast.parse(f"{statement.name} = {SHARED_CLASSES}[{statement.name!r}]").body:
                 for node in ast.walk(assignment):
                     ast.copy_location(node, statement)
                 yield assignment
 
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module with the replacement classes available."""
-        vars(module)[TWINS] = self.twins
+        vars(module)[SHARED_CLASSES] = self.shared_classes
         super().exec_module(module)
 
 
-def find_twins(modules: Iterable[ModuleType], twin_of: Callable[[ModuleType], ModuleType | None]) -> Twins:
+def find_shared_classes(
+    modules: Iterable[ModuleType], counterpart_of: Callable[[ModuleType], ModuleType | None]
+) -> SharedClasses:
     """Match the classes from a first import with their equal counterparts in the other version."""
     same = SameCode()
-    twins: dict[str, dict[str, type[Any]]] = {}
+    shared_classes: dict[str, dict[str, type[Any]]] = {}
     for module in modules:
-        twin = twin_of(module)
-        if twin is None:
+        counterpart = counterpart_of(module)
+        if counterpart is None:
             continue
-        twins[str(module.__file__)] = {
+        shared_classes[str(module.__file__)] = {
             name: other
             for name, cls in _classes_of(module)
-            if isinstance(other := getattr(twin, name, None), type) and same.values(cls, other)
+            if isinstance(other := getattr(counterpart, name, None), type) and same.values(cls, other)
         }
-    return twins
+    return shared_classes
 
 
 def _classes_of(module: ModuleType) -> Iterator[tuple[str, type[Any]]]:

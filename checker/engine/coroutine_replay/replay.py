@@ -7,8 +7,8 @@ from collections.abc import Sequence
 
 from attrs import evolve
 
+from checker.engine.coroutine_replay.records import ReplayedStep
 from checker.engine.reference.system import ReferenceSystem
-from checker.engine.twin.records import ReplayedStep
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.result.exploration import Move
@@ -26,7 +26,7 @@ def replay_trace(declaration: Declaration, behaviour: Sequence[Move]) -> tuple[R
     if behaviour[0].state not in ReferenceSystem(evolve(declaration, first=None)).initial():
         return (None,) * len(behaviour)
 
-    from checker.engine.twin.paths import follow_path  # most models never need asyncio
+    from checker.engine.coroutine_replay.paths import follow_path  # most models never need asyncio
 
     return follow_path(declaration, behaviour)
 

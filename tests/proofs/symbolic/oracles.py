@@ -22,7 +22,7 @@ STUCK = "stuck"
 
 
 @frozen
-class Twins:
+class OracleComparison:
     """One program twice."""
 
     program: Program
@@ -31,7 +31,7 @@ class Twins:
     random: Random = field(factory=lambda: Random(1))
 
     @classmethod
-    def of(cls, program: Program, limit: int = 5_000_000) -> Twins:
+    def of(cls, program: Program, limit: int = 5_000_000) -> OracleComparison:
         return cls(program, InterpretedSystem(program), SymbolicModel(program, limit))
 
     # -- by the interpreter --
@@ -116,73 +116,81 @@ class Twins:
         return tuple(at[lit] for lit in sorted(lits))
 
 
-def built(twins: Twins, make: Any) -> tuple[SymbolicStep, list[int]]:
+def built(comparison: OracleComparison, make: Any) -> tuple[SymbolicStep, list[int]]:
     """A step and the variables of its choices."""
-    before = twins.model.circuit.size
+    before = comparison.model.circuit.size
     step = make()
-    names = twins.model.circuit.names
-    return step, [number for number in range(before + 1, twins.model.circuit.size + 1) if number in names]
+    names = comparison.model.circuit.names
+    return step, [
+        number for number in range(before + 1, comparison.model.circuit.size + 1) if number in names
+    ]
 
 
-def same_steps(twins: Twins, states: Sequence[Any]) -> None:
+def same_steps(comparison: OracleComparison, states: Sequence[Any]) -> None:
     """Every action gives the same successors, or is stuck in the same states."""
-    unknown = twins.model.fresh_state("s")
-    pins = twins.pins(states, unknown.value)
-    sim = Simulation(twins.model.circuit, pins)
+    unknown = comparison.model.fresh_state("s")
+    pins = comparison.pins(states, unknown.value)
+    sim = Simulation(comparison.model.circuit, pins)
     assert sim.word(unknown.valid) == sim.mask
     sim.need(lits_of(unknown.value))
-    assert [decode(sim.at(i), twins.program.state, unknown.value) for i in range(len(states))] == list(states)
-    for place, action in enumerate(twins.program.actions):
-        step, variables = built(twins, lambda action=action: twins.model.step(action, unknown.value, "by "))
+    assert [decode(sim.at(i), comparison.program.state, unknown.value) for i in range(len(states))] == list(
+        states
+    )
+    for place, action in enumerate(comparison.program.actions):
+        step, variables = built(
+            comparison, lambda action=action: comparison.model.step(action, unknown.value, "by ")
+        )
         assert step.name == action.name
-        expected = [twins.interpreted(place, state) for state in states]
-        for state, want, got in zip(states, expected, twins.outcomes(step, variables, pins), strict=True):
+        expected = [comparison.interpreted(place, state) for state in states]
+        for state, want, got in zip(
+            states, expected, comparison.outcomes(step, variables, pins), strict=True
+        ):
             assert (action.name, state, got) == (action.name, state, want)
 
 
-def same_enabled(twins: Twins, states: Sequence[Any]) -> None:
+def same_enabled(comparison: OracleComparison, states: Sequence[Any]) -> None:
     """An action is enabled where some choice has a successor and does not raise."""
-    unknown = twins.model.fresh_state("e")
-    sim = Simulation(twins.model.circuit, twins.pins(states, unknown.value))
-    for place, action in enumerate(twins.program.actions):
-        word = sim.word(twins.model.enabled(action, unknown.value))
+    unknown = comparison.model.fresh_state("e")
+    sim = Simulation(comparison.model.circuit, comparison.pins(states, unknown.value))
+    for place, action in enumerate(comparison.program.actions):
+        word = sim.word(comparison.model.enabled(action, unknown.value))
         for at, state in enumerate(states):
-            expected = twins.has_successor(place, state)
+            expected = comparison.has_successor(place, state)
             if expected is not None:
                 assert (action.name, state, bool(word >> at & 1)) == (action.name, state, expected)
 
 
-def same_initial(twins: Twins) -> None:
+def same_initial(comparison: OracleComparison) -> None:
     """The sources of initial states give the same ones."""
     found: set[Any] | str = set()
-    for transition in twins.program.initial:
-        step, variables = built(twins, lambda t=transition: twins.model.step(t, None, "at first "))
-        (one,) = twins.outcomes(step, variables, [{}])
+    for transition in comparison.program.initial:
+        step, variables = built(comparison, lambda t=transition: comparison.model.step(t, None, "at first "))
+        (one,) = comparison.outcomes(step, variables, [{}])
         found = STUCK if STUCK in (found, one) else {*found, *one}
     try:
-        expected: set[Any] | str = set(twins.system.initial())
+        expected: set[Any] | str = set(comparison.system.initial())
     except Stuck:
         expected = STUCK
     assert found == expected
 
 
-def same_predicates(twins: Twins, states: Sequence[Any]) -> None:
+def same_predicates(comparison: OracleComparison, states: Sequence[Any]) -> None:
     """Every predicate holds in the same states, or raises in them; those of steps are asked of pairs."""
-    model, program = twins.model, twins.program
+    model, program = comparison.model, comparison.program
     one, other = model.fresh_state("p"), model.fresh_state("q")
     after = [*states[1:], *states[:1]]
-    pairs = zip(twins.pins(states, one.value), twins.pins(after, other.value), strict=True)
+    pairs = zip(comparison.pins(states, one.value), comparison.pins(after, other.value), strict=True)
     sim = Simulation(model.circuit, [left | right for left, right in pairs])
     for part in (*program.properties, *program.final, *program.boundary):
         asked = model.encode(part, *[one.value, other.value][: len(part.states)])
         given = [pair[: len(part.states)] for pair in zip(states, after, strict=True)]
         found = [_said(sim, place, asked.holds, asked.stuck) for place in range(len(states))]
         assert list(zip(given, found, strict=True)) == [
-            (pair, twins.answer(part.name, *pair)) for pair in given
+            (pair, comparison.answer(part.name, *pair)) for pair in given
         ]
     inside = sim.word(model.within_boundary(one.value))
     for place, state in enumerate(states):
-        answers = [twins.answer(part.name, state) for part in program.boundary]
+        answers = [comparison.answer(part.name, state) for part in program.boundary]
         assert bool(inside >> place & 1) == all(answer is True for answer in answers)
 
 
@@ -192,13 +200,13 @@ def _said(sim: Simulation, place: int, holds: Lit, stuck: Lit) -> bool | str:
     return bool(sim.word(holds) >> place & 1)
 
 
-def same_equality(twins: Twins, states: Sequence[Any]) -> None:
+def same_equality(comparison: OracleComparison, states: Sequence[Any]) -> None:
     """Two states are the same exactly if Python says so: unknown ones, and an unknown and a known one."""
-    model = twins.model
+    model = comparison.model
     one, other = model.fresh_state("l"), model.fresh_state("r")
     pairs = [(left, right) for left in states for right in states]
-    left = twins.pins([pair[0] for pair in pairs], one.value)
-    right = twins.pins([pair[1] for pair in pairs], other.value)
+    left = comparison.pins([pair[0] for pair in pairs], one.value)
+    right = comparison.pins([pair[1] for pair in pairs], other.value)
     sim = Simulation(model.circuit, [a | b for a, b in zip(left, right, strict=True)])
     word = sim.word(model.same(one.value, other.value))
     known = {state: sim.word(model.same(one.value, lift(model.program.state, state))) for state in states}
@@ -207,11 +215,11 @@ def same_equality(twins: Twins, states: Sequence[Any]) -> None:
         assert bool(known[b] >> place & 1) == (a == b)
 
 
-def same_in_all(twins: Twins, states: Sequence[Any], *, enabled: bool = True) -> None:
+def same_in_all(comparison: OracleComparison, states: Sequence[Any], *, enabled: bool = True) -> None:
     """All of the above."""
-    same_initial(twins)
-    same_steps(twins, states)
-    same_predicates(twins, states)
-    same_equality(twins, states[:8])
+    same_initial(comparison)
+    same_steps(comparison, states)
+    same_predicates(comparison, states)
+    same_equality(comparison, states[:8])
     if enabled:
-        same_enabled(twins, states)
+        same_enabled(comparison, states)

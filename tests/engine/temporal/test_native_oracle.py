@@ -1,4 +1,4 @@
-"""The native engine against the reference engine and the twin, on random models with several claims each."""
+"""The native engine against the reference engine and the oracle, on random models with several claims each."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from checker.lang import frozen, temporal
 from tests.engine.temporal.chance import cases, claims
 from tests.engine.temporal.engines import ENGINES, holding, lasso_of, run
 from tests.engine.temporal.engines import temporal as judged
+from tests.engine.temporal.oracle import fairness_of, graph_of
 from tests.engine.temporal.tableau import guesses, refuted
-from tests.engine.temporal.twin import fairness_of, graph_of
 from tests.engine.temporal.walks import CONSTANTS, Case, Tree, Walk, formula
 
 pytestmark = pytest.mark.skipif("native" not in ENGINES, reason="only the reference engine is tested")
@@ -40,7 +40,7 @@ def _claim(tree: Tree) -> Any:
 
 
 def agree(case: Case, more: tuple[Tree, ...]) -> None:
-    """Both engines say the same with one worker and two, and the twin says so too of what is not too large."""
+    """Both engines say the same with one worker and two, and the oracle says so too of what is not too large."""
     model = asking(case, more)
     python, alone, together = run(model), run(model, "native", workers=1), run(model, "native", workers=2)
     assert holding(alone) == holding(python)
@@ -64,6 +64,6 @@ QUIET = [HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too
 
 @settings(max_examples=4, deadline=None, suppress_health_check=QUIET)
 @given(cases, MANY)
-def test_native_code_agrees_with_the_reference_and_the_twin(case: Case, more: tuple[Tree, ...]) -> None:
+def test_native_code_agrees_with_the_reference_and_the_oracle(case: Case, more: tuple[Tree, ...]) -> None:
     """Verdicts, and lassos that are fair and refute their claims, by generated code."""
     agree(case, more)

@@ -16,11 +16,11 @@ from typing import Any, TypeVar, cast
 
 from attrs import define, evolve, field, frozen
 
-from checker.engine.twin.records import ReplayedCall
-from checker.engine.twin.tasks import ControlledLoop, Pause, Thread
-from checker.engine.twin.values import checkpoint, walk
+from checker.engine.coroutine_replay.records import ReplayedCall
+from checker.engine.coroutine_replay.tasks import ControlledLoop, Pause, Thread
+from checker.engine.coroutine_replay.values import checkpoint, walk
 from checker.frontend.confinement.guard import Guard
-from checker.frontend.lowering.lowered import Outcome, Process
+from checker.frontend.lowering.lowered import Process, Resumption
 from checker.frontend.lowering.support import free_key
 from checker.lang.errors import MisuseError
 from checker.lang.introspection import signature
@@ -54,7 +54,7 @@ class Address:
 
 
 @define(eq=False)
-class Instance:
+class RunningProcess:
     """One running process. `failure` is the false assertion or the uncaught exception that ended it."""
 
     process: Process
@@ -70,7 +70,7 @@ class RealMove:
 
     instance: int
     address: Address
-    outcome: Outcome
+    outcome: Resumption
     timeout: int = 0
 
 
@@ -87,7 +87,7 @@ def _confined(method: Method) -> Method:
 class Execution:
     """The real processes of a model. It is their `Scheduler`, and `decide` makes their choices."""
 
-    def __init__(self, model: Any, state: Any, instances: list[Instance], guard: Guard) -> None:
+    def __init__(self, model: Any, state: Any, instances: list[RunningProcess], guard: Guard) -> None:
         self.guard = guard
         self.model, self.state, self.instances = copy.copy(model), state, instances
         # The tasks of a `gather` over a set are matched with their keys by this order.
@@ -156,34 +156,36 @@ class Execution:
         for index, instance in enumerate(self.instances):
             for address, thread in instance.threads.items():
                 if thread.gate is not None:
-                    yield RealMove(index, address, Outcome.NORMAL)
+                    yield RealMove(index, address, Resumption.NORMAL)
                 if has_budget["timeouts"] and _pending_call(thread):
                     yield from (
-                        RealMove(index, address, fault) for fault in (Outcome.LOST, Outcome.UNANSWERED)
+                        RealMove(index, address, fault) for fault in (Resumption.LOST, Resumption.UNANSWERED)
                     )
                 for number in range(len(thread.timeouts()) if has_budget["timeouts"] else 0):
-                    yield RealMove(index, address, Outcome.EXPIRES, number)
+                    yield RealMove(index, address, Resumption.EXPIRES, number)
             for address in instance.late:
-                yield from (RealMove(index, address, fault) for fault in (Outcome.LATE, Outcome.DROPPED))
+                yield from (
+                    RealMove(index, address, fault) for fault in (Resumption.LATE, Resumption.DROPPED)
+                )
             if has_budget["crashes"] and instance.threads and instance.failure is None:
-                yield RealMove(index, Address(instance.process.field), Outcome.CRASH)
+                yield RealMove(index, Address(instance.process.field), Resumption.CRASH)
 
     @_confined
     def take(self, move: RealMove) -> Call | None:
         """Take a move, and return the call at which it began. Raises Blocked, after which no move is possible."""
         instance, outcome = self.instances[move.instance], move.outcome
-        if outcome is Outcome.CRASH:
+        if outcome is Resumption.CRASH:
             self._crash(instance)
             return None
-        if outcome in (Outcome.LATE, Outcome.DROPPED):
+        if outcome in (Resumption.LATE, Resumption.DROPPED):
             call = instance.late.pop(move.address)
-            if outcome is Outcome.LATE:
+            if outcome is Resumption.LATE:
                 self._perform(call)
             return call
         thread = instance.threads[move.address]
         pause = thread.pause
         assert pause is not None
-        if outcome in (Outcome.LOST, Outcome.EXPIRES):
+        if outcome in (Resumption.LOST, Resumption.EXPIRES):
             self.spent["timeouts"] += 1
             self._give_up(instance, thread, move)
         else:
@@ -191,7 +193,7 @@ class Execution:
                 raise Blocked
             if pause.kind == "call":
                 self._perform(pause.subject)
-            if outcome is Outcome.UNANSWERED:
+            if outcome is Resumption.UNANSWERED:
                 self.spent["timeouts"] += 1
                 pause.subject.error = TimeoutError()
             self.resume(thread)
@@ -202,7 +204,7 @@ class Execution:
     def is_waiting(self, move: RealMove) -> bool:
         """True if a move is blocked by the false condition of an `until`, which can be found without trying it."""
         thread = self.instances[move.instance].threads.get(move.address)
-        pause = thread.pause if thread and move.outcome is Outcome.NORMAL else None
+        pause = thread.pause if thread and move.outcome is Resumption.NORMAL else None
         return pause is not None and pause.kind == "until" and not pause.subject()
 
     @_confined
@@ -216,7 +218,7 @@ class Execution:
             self._is_blocked = False
             raise Blocked
 
-    def collect(self, instance: Instance) -> None:
+    def collect(self, instance: RunningProcess) -> None:
         """Forget the threads of a process that have ended."""
         for address, thread in list(instance.threads.items()):
             if not thread.coroutines:
@@ -225,7 +227,7 @@ class Execution:
                     instance.failure = thread.error
 
     @_confined
-    def _start(self, instance: Instance) -> None:
+    def _start(self, instance: RunningProcess) -> None:
         thread = instance.threads[Address(instance.process.field)] = Thread()
         coroutine = getattr(self.model, instance.process.name)(self.state, *instance.identity)
         self._context.run(self.loop.start, thread, coroutine)
@@ -248,10 +250,10 @@ class Execution:
 
     # -- faults --
 
-    def _give_up(self, instance: Instance, thread: Thread, move: RealMove) -> None:
+    def _give_up(self, instance: RunningProcess, thread: Thread, move: RealMove) -> None:
         """Let a call time out before its effect, or a timeout expire."""
         own, before = _pending_call(thread), _pending_calls(instance)
-        if move.outcome is Outcome.LOST:
+        if move.outcome is Resumption.LOST:
             self.loop.resume(thread, TimeoutError())
         else:
             self.loop.expire(thread, move.timeout)
@@ -259,7 +261,7 @@ class Execution:
         self._abandon(instance, {0: own} if own else cancelled)
         self._raise_if_blocked()
 
-    def _crash(self, instance: Instance) -> None:
+    def _crash(self, instance: RunningProcess) -> None:
         """Forget all threads of a process. They are never resumed, so no `finally` runs."""
         calls, process = _pending_calls(instance), instance.process
         fields = [process.field, *process.gathers]
@@ -271,14 +273,14 @@ class Execution:
         if process.restart:
             self._start(instance)
 
-    def _abandon(self, instance: Instance, calls: Mapping[Any, Call]) -> None:
+    def _abandon(self, instance: RunningProcess, calls: Mapping[Any, Call]) -> None:
         if instance.process.late and self.model.late:
             group = free_key({address.group for address in instance.late if address.group is not None})
             instance.late |= {Address(instance.process.late, group, key): call for key, call in calls.items()}
 
     @contextmanager
     def failing_at_assertion(
-        self, instance: Instance, is_assertion: Callable[[FrameType], bool]
+        self, instance: RunningProcess, is_assertion: Callable[[FrameType], bool]
     ) -> Iterator[None]:
         """Make a false `assert` in the `with` block end a process at once. Python has no way to stop its handlers
         from running, so their changes to the state are undone.
@@ -320,5 +322,5 @@ def _pending_call(thread: Thread) -> Call | None:
     return thread.pause.subject if thread.pause is not None and thread.pause.kind == "call" else None
 
 
-def _pending_calls(instance: Instance) -> dict[Address, Call]:
+def _pending_calls(instance: RunningProcess) -> dict[Address, Call]:
     return {address: call for address, thread in instance.threads.items() if (call := _pending_call(thread))}

@@ -8,10 +8,10 @@ import logging
 import pytest
 
 from checker.api import check, prove, simulate
-from checker.engine.twin.coverage import replay_by_coverage
-from checker.engine.twin.replay import replay_trace
+from checker.engine.coroutine_replay.coverage import replay_by_coverage
+from checker.engine.coroutine_replay.replay import replay_trace
 from checker.frontend.lowering import assembly
-from checker.frontend.lowering.lowered import Outcome
+from checker.frontend.lowering.lowered import Resumption
 from checker.lang.errors import SpecError
 from tests.frontend.processes.comparisons import check_lowered, compare_everywhere, load, state_graph
 
@@ -86,7 +86,7 @@ def test_each_step_reports_its_call_and_the_live_locals(account, capsys, caplog)
 def test_a_crash_runs_no_finally_and_its_call_arrives_late(account):
     trace = trace_by(account, "unlock", "owner_until", "owner_read", "owner_crashes", "owner_write_late")
     *_, crash, late = replay_trace(account.declaration, trace)
-    assert (crash.step.outcome, crash.end) == (Outcome.CRASH, None)
+    assert (crash.step.outcome, crash.end) == (Resumption.CRASH, None)
     assert late.call.took_effect
     assert trace[-1].state.notes == 0
 
@@ -160,7 +160,7 @@ LIVENESS = """
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("prop", [SAFETY, LIVENESS], ids=["trace", "lasso"])
 def test_every_counterexample_is_replayed(prop, engine, monkeypatch, tmp_path):
-    monkeypatch.setattr("checker.engine.twin.coverage.MAX_TRANSITIONS", 0)
+    monkeypatch.setattr("checker.engine.coroutine_replay.coverage.MAX_TRANSITIONS", 0)
     seed_fault(monkeypatch, "s.notes = old", "s.notes = 2")
     text = f"from quorate import leads_to, temporal\n{ACCOUNT}{prop}"
     with pytest.raises(SpecError, match="is 1 in CPython, but 2"):
