@@ -113,6 +113,14 @@ def format_overview(pages, specs):
     return f"{table}\n\\* The invariants are proved, and the consistency model is checked.\n"
 
 
+def format_subjects():
+    rows = [
+        [subject, ", ".join(f"[{each.system}](docs/protocols/{each.page}.md)" for each in references)]
+        for subject, references in groupby(REFERENCES.values(), lambda reference: reference.subject)
+    ]
+    return format_table(["subject", "systems"], rows)
+
+
 def require_current(page, generated, request):
     text = page.read_text(encoding="utf-8")
     expected, count = GENERATED.subn(lambda match: f"{match[1]}\n{generated}\n{match[2]}", text)
@@ -130,5 +138,6 @@ def test_page_has_the_essay_and_the_evidence(spec, request):
 
 
 def test_front_pages_list_every_reference(request):
+    require_current(ROOT / "README.md", format_subjects(), request)
     require_current(FOLDER / "README.md", format_overview("", "../../specs/"), request)
     require_current(ROOT / "specs" / "README.md", format_overview("../docs/protocols/", ""), request)
