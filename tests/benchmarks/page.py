@@ -24,6 +24,11 @@ class NoPlace(Exception):
     """The page has no place for a section, or several."""
 
 
+def list_sections(page: str) -> list[str]:
+    """Return the sections whose tables a page has."""
+    return re.findall(rf"{BEGIN} (\S+) -->", page)
+
+
 def with_tables(page: str, tables: Mapping[str, str]) -> str:
     """The page with new tables for some sections; all other text stays."""
     for section, table in tables.items():
@@ -38,7 +43,7 @@ def with_tables(page: str, tables: Mapping[str, str]) -> str:
 
 def conditions(section: str, runs: int, *, quick: bool = False) -> str:
     """How the figures of a section were measured."""
-    options = f"--section {section} --runs {runs}{' --quick' * quick}"
+    options = f"--section {section} --runs {runs}{' --quick' if quick else ''}"
     system = f"{processor()}, {os.cpu_count()} cores, Python {platform.python_version()}"
     return f"Measured at commit {commit()} on {system}, with `{SCRIPT} {options}`."
 

@@ -3,9 +3,7 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--against COMMIT] [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `inference`, `liveness`, `processes`, `coroutines`, `postgres`,
-`network`, `larger-bounds`, `rechecks`, `changes`, `variants`, `slowdowns`, `histories`, `stores`, `running-raft`,
-`catch-up` and `reference`.  By default all are measured.
+README.md in this folder describes the sections. By default all are measured, or all that the `--page` has.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -333,7 +331,8 @@ def keep(found: Mapping[str, str], given: argparse.Namespace) -> None:
 
 def wanted(given: argparse.Namespace) -> list[str]:
     """The sections to measure, in the order of the page."""
-    return [section for section in SECTIONS if section in (given.section or SECTIONS)]
+    default = page.list_sections(given.page.read_text(encoding="utf-8")) if given.page else []
+    return [section for section in SECTIONS if section in (given.section or default or SECTIONS)]
 
 
 if __name__ == "__main__":

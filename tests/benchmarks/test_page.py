@@ -39,9 +39,16 @@ def test_a_page_without_one_place_for_a_section_is_refused(text: str) -> None:
         page.with_tables(text, {"proofs": "new", "searches": "new"})
 
 
-def test_the_page_of_figures_has_a_place_for_each_section() -> None:
+def test_each_table_of_the_performance_page_can_be_measured_again() -> None:
     text = (page.ROOT / "docs/performance.md").read_text(encoding="utf-8")
-    assert "new" in page.with_tables(text, dict.fromkeys(SECTIONS, "new"))
+    sections = page.list_sections(text)
+    assert {"searches", "stores"} <= {*sections} <= {*SECTIONS}
+    assert page.with_tables(text, dict.fromkeys(sections, "NEW")).count("NEW") == len(sections)
+
+
+def test_each_section_has_its_method_and_a_command() -> None:
+    text = RUN.with_name("README.md").read_text(encoding="utf-8")
+    assert [section for section in SECTIONS if f"--section {section} --quick" not in text] == []
 
 
 def test_figures_of_small_instances_do_not_replace_tables(tmp_path: Path) -> None:
