@@ -174,7 +174,7 @@ class Codec:
 
     def pack(self, value: Any, type_: Any) -> bytes:
         """Encode a value as MessagePack."""
-        return b"".join(self.parts(value, type_))
+        return self.pack_plain(self.plain(value, type_))
 
     def parts(self, value: Any, type_: Any) -> Sequence[bytes]:
         """Encode a value as a list of MessagePack chunks. There is only one chunk unless the value contains

@@ -20,7 +20,7 @@ from checker.lang.node_class import BaseNode
 from checker.lang.node_handlers import parts_of
 from checker.lang.node_picture import describe_changes, format_record
 from checker.lang.protocol import Send
-from checker.lang.system_cluster import list_environment_methods
+from checker.lang.system_cluster import LOSE_DISK, list_environment_methods
 from checker.lang.values import order
 from checker.lang.views import TraceStep, format_value
 from checker.lang.world import Asking, Copy, Firing, Packet, Starting, Unwritten, list_repeated_replies
@@ -167,7 +167,7 @@ def _describe_event(model: Model[Any], step: TraceStep) -> str:
         return f"The {format_text(model, step.timer).replace('_', ' ')} timer of {step.node} fires."
     if step.command is not None:
         return f"{step.node} gets a client's request: {format_text(model, step.command)}."
-    if step.action == "node_loses_disk":
+    if step.action == LOSE_DISK:
         return f"{step.node} loses its disk."
     return (
         f"{step.node} crashes." if step.action == "node_crashes" else f"{step.node} restarts from its disk."

@@ -27,7 +27,7 @@ from checker.frontend.declared import Action
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster
 from checker.lang.processes import has_optional_faults
-from checker.lang.system_cluster import list_environment_methods
+from checker.lang.system_cluster import LOSE_DISK, TICK, list_environment_methods
 from checker.result.codec import encode
 
 DELIVER = "network_delivers"
@@ -175,8 +175,8 @@ CLUSTER_GUARDS = {
     "client_requests": "the node does not accept this request now",
     "node_crashes": "the node is already down",
     "node_restarts": "the node is not down",
-    "node_loses_disk": "the node is not down, or no more disks may be lost",
-    "time_passes": "a timer or a message is due, or nothing counts down",
+    LOSE_DISK: "the node is not down, or no more disks may be lost",
+    TICK: "a timer or a message is due, or nothing counts down",
 }
 """Descriptions of the guards of `Cluster`, whose source code would mean little to someone reading a protocol."""
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import dataclasses
 import itertools
-import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from inspect import isfunction
@@ -18,7 +17,7 @@ import attrs
 
 from checker.lang import operations, records, source
 from checker.lang.cluster import Cluster
-from checker.lang.errors import Location, SpecError
+from checker.lang.errors import Location, SpecError, snake_case
 from checker.lang.goals import find_id_field
 from checker.lang.hints import members, readable_hints, type_arguments
 from checker.lang.introspection import is_record_class, own_annotations, set_annotations, signature
@@ -344,7 +343,7 @@ def _format_monitor(
     yield from ("class Monitor:", indent(f"{methods}\n{_WITH_IDS if has_ids else _WITHOUT_IDS}", "    "))
     for name, cls in classes.items():
         if cls in requests:
-            words = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", cls.__name__).lower()
+            words = snake_case(cls.__name__)
             yield indent(_ANSWERED.format(name=words, title=cls.__name__, cls=name), "    ")
     if not has_ids:
         return

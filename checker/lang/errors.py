@@ -7,6 +7,7 @@ Quorate. `checker.report.errors` formats them for display.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from difflib import get_close_matches
@@ -179,6 +180,11 @@ def plural(noun: str) -> str:
 def counted(number: int, noun: str) -> str:
     """Format a count with its noun: "1 process", "2,000 processes"."""
     return f"{number:,} {noun if number == 1 else plural(noun)}"
+
+
+def snake_case(name: str) -> str:
+    """Return `request_vote` for `RequestVote`."""
+    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", name).lower()
 
 
 def clip(text: str, length: int) -> str:

@@ -13,6 +13,7 @@ from itertools import repeat
 from types import GenericAlias, NoneType, UnionType
 from typing import Annotated, Any, Literal, get_args, get_origin
 
+from checker.lang.errors import snake_case
 from checker.lang.hints import field_hints_of, members, memoize
 from checker.lang.introspection import is_record_class
 from checker.lang.node_class import NodeId
@@ -25,7 +26,7 @@ _COLLECTIONS = (list, tuple, set, frozenset, dict, Map)
 
 def name_message(cls: type[Any]) -> str:
     """Return the "type" of a class's messages: `request_vote` for `RequestVote`."""
-    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", cls.__name__).lower()
+    return snake_case(cls.__name__)
 
 
 def encode(value: Any, hint: Any, path: str) -> Any:

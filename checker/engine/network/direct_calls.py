@@ -67,20 +67,20 @@ class DirectCalls:
         self._declaration, self._tripwire = declaration, _Tripwire()
         self._is_installed = self._sees_identities = False
         model = declaration.model
-        self._applies = bool(
+        applies = (
             declaration.plain
             and list_running_classes(type(model))
             and not declaration.guard.needs_sandbox
             and all(isinstance(value, int | str | None) for value in constants_of(model).values())
             and not any(isinstance(part, SeqType) and part.is_dict for part in all_parts(declaration.state))
         )
-        self._runners = Runners(model, converts=False) if self._applies else None
+        self._runners = Runners(model, converts=False) if applies else None
 
     @contextmanager
     def installed(self) -> Iterator[None]:
         """Take the fast path in this block."""
         adapter = self._declaration.adapter
-        if adapter is None or not self._applies:
+        if adapter is None or self._runners is None:
             yield
             return
         functions = [

@@ -15,8 +15,9 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.lang import types as ty
+from checker.lang.errors import snake_case
 from checker.lang.plain import is_guessed
-from checker.proofs.derivation.subjects import LENGTH, NODE, Subject, Term, Vocabulary, snake_case
+from checker.proofs.derivation.subjects import LENGTH, NODE, Subject, Term, Vocabulary
 from checker.proofs.derivation.tables import OFFSET, Atom, Candidates, Guard, Row, Table, has_epoch
 
 

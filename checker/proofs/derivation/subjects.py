@@ -12,6 +12,7 @@ from attrs import evolve, frozen
 from checker.compiler.ir.program import Program
 from checker.frontend.declared import Declaration
 from checker.lang import types as ty
+from checker.lang.errors import snake_case
 from checker.lang.node_class import NodeId, timers_of
 from checker.lang.node_handlers import fixed_fields
 from checker.lang.plain import Absent, is_guessed, is_text, options_of, python_class
@@ -108,11 +109,6 @@ def rename(text: str, names: dict[str, str] = SECOND) -> str:
 def _rename_root(path: str, names: dict[str, str]) -> str:
     root, dot, rest = path.partition(".")
     return names.get(root, root) + dot + rest
-
-
-def snake_case(name: str) -> str:
-    """Return the name of a class as a part of a lemma's name."""
-    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", name).lower()
 
 
 class Vocabulary:

@@ -23,8 +23,9 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from checker.lang import types as ty
+from checker.lang.errors import snake_case
 from checker.lang.plain import is_guessed
-from checker.proofs.derivation.subjects import Term, Vocabulary, snake_case
+from checker.proofs.derivation.subjects import Term, Vocabulary
 from checker.proofs.first_order.relevance import Rank
 
 MAX_ROWS, ROWS_PER_STATE, VARIANTS = 3000, 2, 12

@@ -7,6 +7,7 @@ import re
 from collections.abc import Container, Mapping, Sequence
 from itertools import count
 
+from checker.lang.errors import snake_case
 from checker.lang.plain import Absent
 from checker.proofs.lemmas.printing import split_implication
 from checker.proofs.lemmas.terms import Lemma, Term, conjuncts, negate, subterms
@@ -26,7 +27,7 @@ class Namer:
 
     def name(self, lemma: Lemma, taken: Container[str]) -> str:
         """Return an identifier that is not taken."""
-        text = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", self._summarise(lemma)).lower()
+        text = snake_case(self._summarise(lemma))
         stem = re.sub(r"[\W_]+", "_", text).strip("_")
         if len(stem) > MAX_NAME_LENGTH:
             stem = _DANGLING.sub("", stem[: MAX_NAME_LENGTH + 1].rpartition("_")[0])

@@ -20,7 +20,7 @@ from checker.proofs.solvers.z3_library import Address, Z3Error, library
 
 _REASONS = {
     "canceled": "it has used up its steps",
-    "(incomplete quantifiers)": "it has applied every lemma, and they are not enough",
+    "(incomplete quantifiers)": "it found no further way to apply the lemmas",
 }
 
 

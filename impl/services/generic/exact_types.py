@@ -1,4 +1,4 @@
-"""Recognises the common values that would certainly be read back unchanged, at a fifth of the cost of trying that.
+"""Recognises the common values that would certainly be read back unchanged, which is cheaper than trying that.
 
 A value passes only if each of its parts has exactly the declared class, and is within the range of MessagePack. Any other
 value may still be valid, so the caller then encodes and decodes it.
