@@ -1,4 +1,4 @@
-"""The graph of a native search beside the one that CPython makes of the same states."""
+"""Builds the state graph of a native search and the graph that CPython computes for the same states."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ class Compared:
 
 
 def letters_of(model: Any, choose: Choose) -> Letters:
-    """The letters of a model: those that it declares, and some more."""
+    """The letters (atoms and step marks) that a model declares, plus those that `choose` adds."""
     declaration = declare(model)
     letters = Letters(declaration)
     fairness = model_fairness(declaration, letters)
@@ -82,7 +82,7 @@ def letters_of(model: Any, choose: Choose) -> Letters:
 
 
 def questions_of(letters: Letters) -> list[Question]:
-    """What refutes the temporal properties that a model declares, under its fairness and without."""
+    """The automata for the negations of a model's temporal properties, each with and without fairness."""
     fairness = model_fairness(letters.declaration, letters)
     found: list[Question] = []
     for prop in letters.declaration.temporal:
@@ -93,7 +93,7 @@ def questions_of(letters: Letters) -> list[Question]:
 
 
 def everything(model: Any, letters: Letters) -> None:
-    """A letter of each kind for whatever a model declares."""
+    """Add every type of letter for the model's properties and actions."""
     for prop in letters.declaration.properties:
         if prop.kind != "step":
             letters.atom(getattr(model, prop.name))
@@ -116,7 +116,7 @@ def _some(kind: Any) -> Sequence[Any]:
 
 
 def symmetric(model: Any, letters: Letters) -> None:
-    """Letters that name nobody."""
+    """Add letters that mention no particular member of a sort."""
     for prop in letters.declaration.properties:
         if prop.kind != "step":
             letters.atom(getattr(model, prop.name))
@@ -187,7 +187,7 @@ def _both(
 
 
 def _same_answer(graph: NativeGraph, listed: ExplicitGraph, automaton: Automaton, fair: Any) -> None:
-    """Both searches find a lasso or neither does; that of C is a way through CPython's graph."""
+    """Assert that both searches agree on whether a lasso exists, and that C's lasso is a path in CPython's graph."""
     path = graph.find(automaton, fair)
     assert (path is None) == (listed.find(automaton, fair) is None)
     if path is not None:
@@ -197,7 +197,7 @@ def _same_answer(graph: NativeGraph, listed: ExplicitGraph, automaton: Automaton
 
 
 def _arrays(graph: Any) -> tuple[Any, ...]:
-    """Everything that C shows of a graph."""
+    """All sizes and arrays of a native graph."""
     view = graph.view
     width = view.atom_words + view.mark_words
     return (

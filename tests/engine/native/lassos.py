@@ -1,7 +1,7 @@
-"""Made-up graphs for the search for lassos, and the definition of a right answer.
+"""Synthetic graphs for the lasso search, and an oracle for its results.
 
-Formulas are evaluated position by position on the lasso, from the definition of linear temporal logic:
-no automaton, no product, no component.
+The oracle evaluates a formula position by position on the lasso, following the semantics of LTL. It uses no
+automaton, product or strongly connected components.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ Steps = Sequence[Sequence[tuple[int, int]]]
 
 
 def nothing() -> None:
-    """Polls nothing."""
+    """A poll callback that does nothing."""
 
 
 def graph(
@@ -50,7 +50,7 @@ def graph(
     enabled: Sequence[int] | None = None,
     initial: Sequence[int] = (0,),
 ) -> ExplicitGraph:
-    """A graph in lists; what is not given as enabled is what the steps bear."""
+    """Build a graph from lists. By default, the marks enabled in a state are those of its outgoing steps."""
     source = Source(None, None, (), None, nothing)  # type: ignore[arg-type]  # no model made it
     offered = [0 for _ in steps]
     for number, leaving in enumerate(steps):
@@ -66,7 +66,7 @@ def graph(
 
 
 def view(listed: ExplicitGraph, *, atom_words: int = 1, mark_words: int = 1) -> GraphView:
-    """The same graph as arrays."""
+    """Convert a graph to the arrays that C reads."""
     states: dict[tuple[int, int], int] = {}
     marks: dict[int, int] = {}
     offsets, targets, labels = [0], [], []
@@ -98,18 +98,18 @@ def _words(bits: int, words: int) -> list[int]:
 def search(
     listed: ExplicitGraph, automaton: Automaton, fair: Sequence[Constraint] = (), *, mark_words: int = 1
 ) -> Path | None:
-    """What the search in C finds in a graph of lists; asked only whether there is anything, it says the same."""
+    """Find a lasso with the C search, and assert that the existence-only query agrees."""
     made = view(listed, mark_words=mark_words)
     found = find(made, automaton, fair, memory_bytes=PLENTY, poll=nothing)
     assert exists(made, automaton, fair, memory_bytes=PLENTY, poll=nothing) is (found is not None)
     return found
 
 
-# -- the definition -------------------------------------------------------------------------------
+# -- the oracle -----------------------------------------------------------------------------------
 
 
 def wrong(path: Path, listed: ExplicitGraph, formula: Normal | None, fair: Sequence[Constraint]) -> str:
-    """What is wrong with a path, by the definitions; nothing where it is a fair lasso of the formula."""
+    """Why a path is not a fair lasso that satisfies the formula, or an empty string if it is one."""
     if path.states[0] not in listed.initial:
         return "it does not begin in an initial state"
     if len(path.marks) != len(path.states) - 1 or not 0 <= path.loop < len(path.states):
@@ -175,11 +175,11 @@ class _Lasso:
         return value
 
 
-# -- chance ---------------------------------------------------------------------------------------
+# -- random inputs --------------------------------------------------------------------------------
 
 
 def random_graph(chance: random.Random, states: int, *, marks: int = 3) -> ExplicitGraph:
-    """A graph with random steps; some marks are enabled though no step bears them."""
+    """A random graph, in which some marks are enabled although no step carries them."""
     steps = []
     likely = [chance.choice((0.1, 0.3, 0.5, 1.0)) for _ in range(marks)]
     for state in range(states):

@@ -1,4 +1,4 @@
-"""Models with letters of every kind: lambdas over parameters, conditions over the state after, helpers."""
+"""Models with all forms of temporal letters: lambdas over parameters, next-state conditions and helpers."""
 
 from __future__ import annotations
 
@@ -148,7 +148,7 @@ class Leapfrog(Model[Hops]):
 
 
 def members(model: Any, letters: Letters) -> None:
-    """Letters that speak of members of a sort."""
+    """Add letters that mention members of a sort."""
     letters.atom(model.low)
 
     def each(node: Node) -> None:
@@ -172,7 +172,7 @@ def members(model: Any, letters: Letters) -> None:
 
 
 def around(model: Any, letters: Letters) -> None:
-    """Letters that speak of states after, arguments by name, and local functions."""
+    """Add letters that use next states, keyword arguments and local functions."""
     least = 1
 
     def above(s: Any) -> bool:

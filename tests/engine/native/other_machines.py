@@ -1,4 +1,4 @@
-"""C for machines that the tests do not run on: looked at by the clang of the wheel `ziglang`, which has their headers."""
+"""Syntax-checks C for other platforms, with the clang and the headers of the `ziglang` wheel."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ WARNINGS = ["-Wall", "-Wextra", "-Werror", "-Wno-unused-function"]
 
 
 def zig() -> Path:
-    """The folder of the wheel; the test is skipped where it is missing."""
+    """The wheel's folder. Skips the test if the wheel is missing."""
     found = importlib.util.find_spec("ziglang")
     if found is None or not found.submodule_search_locations:
         pytest.skip("the wheel ziglang, which knows other machines, is not installed")
@@ -36,7 +36,7 @@ def zig() -> Path:
 def complaints(
     source: Path, machine: str, include: Path = RUNTIME, warnings: Sequence[str] = WARNINGS
 ) -> str:
-    """What clang says of a file for a machine; nothing is compiled."""
+    """Clang's diagnostics for a file on a target platform, without generating code."""
     folder = zig()
     headers = [folder / "lib/include", *[folder / "lib/libc/include" / name for name in MACHINES[machine]]]
     places = [part for header in headers if header.is_dir() for part in ("-isystem", str(header))]

@@ -1,4 +1,4 @@
-"""Models that make the native engine do what it does not do every day."""
+"""Models that exercise the rare paths of the native engine."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The audit: where generated code and CPython disagree, the run ends and says whose fault it is.
+"""The audit stops a run with an internal error if generated code and CPython disagree.
 
-A disagreement is made by giving the audit the generated code of one model and the functions of another
-that differs in one place.
+The tests provoke a disagreement by pairing the generated code of one model with the Python functions of a slightly
+different one.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUn
 def audit(
     native: Model[Any], python: Model[Any], lie: Callable[[Predicate], Predicate] | None = None
 ) -> Audit:
-    """An audit of the code of one model by the functions of another; `lie` changes what those say."""
+    """Audit one model's generated code against another's Python functions. `lie` alters the predicates."""
     model = compiled(declare(native), quick=True)
     system = ReferenceSystem(declare(python))
     asked = [p if lie is None else lie(p) for p in system.predicates(model.always)]
@@ -35,22 +35,21 @@ def audit(
     return Audit(Host(model.library, model.codec, model.bounds, system, questions), None)
 
 
-def test_code_that_means_the_same_passes() -> None:
-    """As many states as must be."""
+def test_matching_code_passes() -> None:
+    """The audit covers its minimum number of states."""
     auditor = audit(TwoPhaseCommit(), TwoPhaseCommit())
     auditor.complete()
     assert auditor.states == 20
 
 
-def test_a_transition_that_only_one_of_them_takes_is_found() -> None:
-    """Aborting when prepared is the variant's mistake."""
+def test_a_differing_transition_is_detected() -> None:
+    """The variant's bug is to abort after it has prepared."""
     auditor = audit(TwoPhaseCommit(), TwoPhaseCommitUnilateralAbort())
     with pytest.raises(InternalError, match="disagree on the steps by `rm_chooses_to_abort`"):
         auditor.complete()
 
 
-def test_a_predicate_on_which_they_differ_is_found() -> None:
-    """In the first state already."""
+def test_a_differing_predicate_is_detected() -> None:
 
     def lie(predicate: Predicate) -> Predicate:
         return evolve(predicate, holds=lambda *states: not predicate.holds(*states))

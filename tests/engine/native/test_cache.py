@@ -1,4 +1,4 @@
-"""Compiled models are kept by content, and never trusted when they are not whole."""
+"""Compiled models are cached by content, and a damaged entry is never used."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ TEXT = "int answer(void) { return 42; }\n"
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A cache of the test's own."""
+    """A private cache folder for the test."""
     monkeypatch.setenv("QUORATE_CACHE", str(tmp_path / "cache"))
     return tmp_path / "cache"
 
@@ -33,7 +33,7 @@ def compiler() -> Compiler:
 
 
 def test_the_same_text_is_compiled_once(folder: Path, compiler: Compiler) -> None:
-    """The second time the file is not touched but for its time."""
+    """The second request returns the same file."""
     first = cache.library(TEXT, "model", compiler)
     made = first.stat().st_ino
     assert cache.library(TEXT, "model", compiler) == first
@@ -41,10 +41,10 @@ def test_the_same_text_is_compiled_once(folder: Path, compiler: Compiler) -> Non
     assert first.parent == folder
 
 
-def test_who_comes_second_waits_for_a_library(
+def test_concurrent_requests_compile_a_library_once(
     folder: Path, compiler: Compiler, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Two processes that need the same one compile it once; a file is locked for each that opens it, as here for threads."""
+    """Threads stand in for processes here, since the file lock is held per open file."""
     built: list[Path] = []
     build = cache._build
 
@@ -60,10 +60,9 @@ def test_who_comes_second_waits_for_a_library(
     assert not [*folder.glob("*.lock")]
 
 
-def test_another_text_or_compiler_is_another_library(
+def test_the_key_includes_source_compiler_and_flags(
     folder: Path, compiler: Compiler, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Text, compiler and flags each count."""
     names = {cache.library(TEXT, "model", compiler).name}
     names.add(cache.library(TEXT + "\n", "model", compiler).name)
     names.add(cache.library(TEXT, "model", evolve(compiler, binary=__file__)).name)
@@ -72,10 +71,9 @@ def test_another_text_or_compiler_is_another_library(
     assert len(names) == 4
 
 
-def test_a_changed_runtime_is_another_library(
+def test_the_key_includes_the_runtime(
     folder: Path, compiler: Compiler, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    """The hand-written part counts as well."""
     first = cache.library(TEXT, "model", compiler)
     (tmp_path / "other.c").write_text("/* another runtime */")
     monkeypatch.setattr(cache, "RUNTIME", tmp_path)
@@ -83,16 +81,16 @@ def test_a_changed_runtime_is_another_library(
 
 
 @pytest.mark.parametrize("kept", [0, 1000])
-def test_a_library_that_was_cut_off_is_made_again(folder: Path, compiler: Compiler, kept: int) -> None:
-    """A full disk or a power cut must not end every later run."""
+def test_a_truncated_library_is_rebuilt(folder: Path, compiler: Compiler, kept: int) -> None:
+    """A full disk or a power cut must not break every later run."""
     path = cache.library(TEXT, "model", compiler)
     whole = path.read_bytes()
     path.write_bytes(whole[:kept])
     assert cache.library(TEXT, "model", compiler).stat().st_size == len(whole)
 
 
-def test_what_nobody_used_for_long_is_removed(folder: Path, compiler: Compiler) -> None:
-    """Libraries, and the workshops of builds that were interrupted."""
+def test_stale_entries_are_removed(folder: Path, compiler: Compiler) -> None:
+    """This covers unused libraries and the folders of interrupted builds."""
     old = cache.library(TEXT, "model", compiler)
     workshop = folder / "building-interrupted"
     workshop.mkdir()
@@ -113,8 +111,8 @@ def test_a_folder_that_cannot_be_written_is_replaced_by_a_temporary_one(
 
 
 @pytest.mark.parametrize("command", ["false", "true"])
-def test_a_compiler_that_does_not_work_is_told(folder: Path, command: str) -> None:
-    """Whether it complains or makes nothing."""
+def test_a_broken_compiler_is_reported(folder: Path, command: str) -> None:
+    """It may exit with an error, or succeed without producing a file."""
     broken = Compiler((command,), f"/bin/{command}")
     with pytest.raises(CallError, match="failed to compile the generated code"):
         cache.library(TEXT, "model", broken)

@@ -1,4 +1,4 @@
-"""A C compiler that takes long is ended with the run that waits for it, and leaves nothing behind."""
+"""A slow C compiler is killed when the run is interrupted, and leaves no files behind."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the compiler he
 
 
 def compiler(folder: Path) -> Path:
-    """A command that notes who it is, starts another program, and takes a minute."""
+    """A fake compiler that starts a child, records both process ids, and takes a minute."""
     script = folder / "cc"
     script.write_text(
         f'#!/bin/sh\nsleep 60 &\ntouch "$TMPDIR/part.o"\necho $$ $! >> "{folder}/processes"\nwait\n'
@@ -41,7 +41,7 @@ def test_a_compiler_ends_with_the_run(engine, tmp_path, monkeypatch):
 
 
 def has_ended(process: int) -> bool:
-    """Whether a process is gone, or only waits for somebody to take note."""
+    """True if the process has exited or is a zombie."""
     for _ in range(100):
         try:
             os.kill(process, 0)

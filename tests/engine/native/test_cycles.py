@@ -1,4 +1,4 @@
-"""The search for fair lassos in C, against the one in plain Python and against the definition."""
+"""The C search for fair lassos, checked against the Python search and against the semantics of LTL."""
 
 from __future__ import annotations
 
@@ -36,27 +36,27 @@ WEAK_0, STRONG_0 = Constraint("weak", 0), Constraint("strong", 0)
 
 
 def atom(number: int) -> Normal:
-    """An atom is true now."""
+    """The formula that an atom holds in the current state."""
     return Bit("atom", number, True)
 
 
 def again_and_again(formula: Normal) -> Normal:
-    """True infinitely often."""
+    """The formula that `formula` holds infinitely often."""
     return release(FALSE, until(TRUE, formula))
 
 
 def ring(states: int, marks: int = 1) -> Steps:
-    """Steps that go round."""
+    """The steps of a cycle through all states."""
     return [[((state + 1) % states, marks)] for state in range(states)]
 
 
-# -- against the other search, and the definition -------------------------------------------------
+# -- against the Python search and the oracle -----------------------------------------------------
 
 
 @settings(max_examples=800, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.integers(1, 9), st.integers(0, 4), st.integers(0, 2**32))
-def test_finds_a_lasso_just_where_there_is_one(states: int, depth: int, seed: int) -> None:
-    """Both searches agree whether there is one, and what each finds is one by the definition."""
+def test_finds_a_lasso_exactly_if_one_exists(states: int, depth: int, seed: int) -> None:
+    """Both searches agree on existence, and the oracle accepts the lassos of both."""
     chance = random.Random(seed)
     made = random_graph(chance, states)
     formula, fair = random_formula(chance, depth), random_fairness(chance)
@@ -67,8 +67,8 @@ def test_finds_a_lasso_just_where_there_is_one(states: int, depth: int, seed: in
         assert path is None or wrong(path, made, formula, fair) == ""
 
 
-def test_is_hardly_ever_longer_than_the_other_search() -> None:
-    """Over many graphs it finds shorter lassos, not longer ones."""
+def test_lassos_are_rarely_longer_than_those_of_the_python_search() -> None:
+    """They are shorter in total, and never more than three states longer."""
     ours, theirs, longest = 0, 0, 0
     for seed in range(1500):
         chance = random.Random(seed)
@@ -85,25 +85,25 @@ def test_is_hardly_ever_longer_than_the_other_search() -> None:
 # -- stopping -------------------------------------------------------------------------------------
 
 
-def test_a_behaviour_may_stop_at_once() -> None:
+def test_a_behaviour_may_stutter_in_the_initial_state() -> None:
     """Without fairness nothing forces the first step."""
     assert search(graph(ring(3)), ANYTHING) == Lasso((0,), (), 0)
 
 
 @pytest.mark.parametrize("fair", [WEAK_0, STRONG_0])
-def test_fairness_forbids_to_stop_where_a_step_is_enabled(fair: Constraint) -> None:
-    """It goes on to where nothing is enabled, and stops there."""
+def test_fairness_forbids_stuttering_while_a_step_is_enabled(fair: Constraint) -> None:
+    """The behaviour continues until nothing is enabled."""
     made = graph([[(1, 1)], [(2, 1)], []])
     assert search(made, ANYTHING, [fair]) == Lasso((0, 1, 2), (1, 1), 2)
 
 
-def test_a_step_that_is_no_edge_still_forbids_to_stop() -> None:
-    """A step that leaves the boundary is enabled for ever and never taken."""
+def test_an_enabled_step_without_an_edge_still_forbids_stuttering() -> None:
+    """A step that leaves the boundary is always enabled and never taken."""
     assert search(graph([[]], enabled=[1]), ANYTHING, [WEAK_0]) is None
 
 
-def test_stops_only_where_the_automaton_accepts_no_step_for_ever() -> None:
-    """A step again and again, or something after the next step, is more than stopping gives."""
+def test_stutters_only_where_the_automaton_accepts_infinite_stuttering() -> None:
+    """Stuttering cannot satisfy a formula that requires a step to be taken or an atom to change."""
     made = graph([[(1, 1)], []], atoms=[0, 1])
     assert search(made, automaton_of(again_and_again(Bit("taken", 0, True)))) is None
     assert search(made, automaton_of(both(Next(atom(0)), Bit("taken", 0, False)))) is None
@@ -112,8 +112,7 @@ def test_stops_only_where_the_automaton_accepts_no_step_for_ever() -> None:
     assert search(made, automaton_of(both_ways)) == Lasso((0, 1), (1,), 1)
 
 
-def test_stopping_runs_through_several_states_of_the_automaton() -> None:
-    """A run that stays in one state of the graph may still have to move on."""
+def test_stuttering_can_pass_through_several_automaton_states() -> None:
     edges = (
         (Edge(frozenset(), 1, 0),),
         (Edge(frozenset(), 2, 1),),
@@ -124,11 +123,11 @@ def test_stopping_runs_through_several_states_of_the_automaton() -> None:
     assert search(graph([[]]), Automaton(dead, 2)) is None
 
 
-# -- going round ----------------------------------------------------------------------------------
+# -- cycles ---------------------------------------------------------------------------------------
 
 
-def test_meets_every_acceptance_set() -> None:
-    """Three things again and again, in states that lie apart, make one loop."""
+def test_the_loop_visits_every_acceptance_set() -> None:
+    """Three atoms that hold in different states must each hold infinitely often."""
     made = graph(ring(6, 0), atoms=[0, 1, 0, 2, 0, 4])
     wanted = both(*(again_and_again(atom(number)) for number in range(3)))
     found = search(made, automaton_of(wanted))
@@ -138,8 +137,8 @@ def test_meets_every_acceptance_set() -> None:
     assert search(missing, automaton_of(wanted)) is None
 
 
-def test_weak_fairness_is_served_where_the_step_is_not_enabled() -> None:
-    """A loop need not take what is disabled now and then; what is enabled all along it must."""
+def test_weak_fairness_is_satisfied_where_the_step_is_disabled() -> None:
+    """A loop must take a step that is continuously enabled, but not one that is sometimes disabled."""
     forever = again_and_again(Bit("taken", 1, True))
     steps = [[(1, 2)], [(0, 2)]]
     assert search(graph(steps, enabled=[3, 2]), automaton_of(forever), [WEAK_0]) is not None
@@ -148,9 +147,9 @@ def test_weak_fairness_is_served_where_the_step_is_not_enabled() -> None:
 
 
 def cascade(states: int, fair_from: int) -> tuple[Steps, list[int]]:
-    """A line with steps to and fro, where each state is unfair once the one before it is gone.
+    """A bidirectional chain in which each state becomes unfair once its predecessor is removed.
 
-    Mark n is enabled in state n alone, and only the step to it from the state before bears it.
+    Mark n is enabled only in state n, and only the step from state n - 1 to state n carries it.
     """
     steps: list[list[tuple[int, int]]] = [[] for _ in range(states)]
     for state in range(states - 1):
@@ -160,8 +159,8 @@ def cascade(states: int, fair_from: int) -> tuple[Steps, list[int]]:
 
 
 @pytest.mark.parametrize("fair_from", [2, 3, 70, 199])
-def test_strong_fairness_takes_components_apart_again_and_again(fair_from: int) -> None:
-    """One state after another is left out, until the rest is fair."""
+def test_strong_fairness_splits_components_repeatedly(fair_from: int) -> None:
+    """States are removed one by one until the remaining component is fair."""
     steps, enabled = cascade(201, fair_from)
     made = graph(steps, enabled=enabled)
     fair = [Constraint("strong", number) for number in range(201)]
@@ -173,15 +172,15 @@ def test_strong_fairness_takes_components_apart_again_and_again(fair_from: int) 
     assert wrong(found, made, None, fair) == ""
 
 
-def test_strong_fairness_leaves_nothing_of_a_whole_cascade() -> None:
-    """Where all are left out in the end, there is no lasso but one that stops, and that is unfair too."""
+def test_strong_fairness_can_remove_every_state() -> None:
+    """Only stuttering remains, and that is unfair too."""
     steps, enabled = cascade(200, 200)
     fair = [Constraint("strong", number) for number in range(200)]
     assert search(graph(steps, enabled=enabled), ANYTHING, fair, mark_words=4) is None
 
 
-def test_a_part_that_is_left_may_fall_into_several() -> None:
-    """Two rings that meet in a bad state; the farther one alone is fair to the other constraint."""
+def test_a_pruned_component_may_split_into_several() -> None:
+    """Two cycles meet in an unfair state, and only the farther one satisfies the other constraint."""
     steps = [[(1, 0)], [(2, 0), (3, 0)], [(1, 0), (5, 2)], [(4, 0)], [(3, 4), (1, 0)], [(2, 2)]]
     made = graph(steps, enabled=[0, 1, 2 | 8, 4, 4, 2])
     fair = [Constraint("strong", 0), Constraint("strong", 3), Constraint("weak", 2), Constraint("weak", 1)]
@@ -209,8 +208,8 @@ def test_hundreds_of_constraints_make_one_loop() -> None:
     assert search(made, ANYTHING, fair, mark_words=5) is None
 
 
-def test_marks_beyond_a_word_are_told_apart() -> None:
-    """In guards and in constraints, mark 70 is not mark 6."""
+def test_marks_beyond_64_are_distinguished() -> None:
+    """Mark 70 must not alias mark 6, in guards or in fairness constraints."""
     made = graph([[(1, 1 << 70)], [(0, 1 << 6)]])
     for mark, other in ((70, 6), (6, 70)):
         only = release(FALSE, both(Bit("enabled", mark, True), Bit("taken", mark, True)))
@@ -226,15 +225,15 @@ def test_marks_beyond_a_word_are_told_apart() -> None:
 # -- the choice of a lasso ------------------------------------------------------------------------
 
 
-def test_any_initial_state_may_begin_it() -> None:
-    """Only the second one leads to a lasso; of two that do, the first."""
+def test_a_lasso_may_start_in_any_initial_state() -> None:
+    """If several initial states have a lasso, the first is chosen."""
     made = graph([[], [(2, 0)], []], atoms=[0, 0, 1], initial=[0, 1])
     assert search(made, automaton_of(Next(atom(0)))) == Lasso((1, 2), (0,), 1)
     assert search(made, automaton_of(Bit("atom", 0, False))) == Lasso((0,), (), 0)
 
 
 def test_a_longer_stem_is_taken_where_its_loop_is_shorter() -> None:
-    """A ring of twenty begins at once, one of two a step later."""
+    """A cycle of twenty states starts in the initial state, and a cycle of two starts one step later."""
     steps = [list(leaving) for leaving in ring(20)]
     steps[0].append((20, 1))
     steps += [[(21, 1)], [(20, 1)]]
@@ -242,8 +241,8 @@ def test_a_longer_stem_is_taken_where_its_loop_is_shorter() -> None:
     assert found == Lasso((0, 20, 21, 20), (1, 1, 1), 1)
 
 
-def test_a_shorter_loop_is_not_worth_a_stem_that_is_longer_still() -> None:
-    """A ring of four at once, and one of two six steps later; or a place to stop."""
+def test_a_shorter_loop_is_not_chosen_if_the_whole_lasso_is_longer() -> None:
+    """A cycle of four at the start beats a cycle of two, or a terminal state, several steps away."""
     steps = [[(1, 1), (4, 1)], [(2, 1)], [(3, 1)], [(0, 1)]]
     steps += [[(5, 1)], [(6, 1)], [(7, 1)], [(8, 1)], [(9, 1)], [(10, 1)], [(9, 1)]]
     near = Lasso((0, 1, 2, 3, 0), (1, 1, 1, 1), 0)
@@ -251,41 +250,38 @@ def test_a_shorter_loop_is_not_worth_a_stem_that_is_longer_still() -> None:
     assert search(graph([*steps[:8], [], [], []]), ANYTHING, [WEAK_0]) == near
 
 
-def test_a_step_to_the_same_state_would_be_a_loop() -> None:
-    """No graph has one; if one had, nothing would be missed."""
+def test_a_self_loop_counts_as_a_cycle() -> None:
     made = graph([[(1, 1)], [(1, 1)]])
     assert search(made, ANYTHING, [WEAK_0]) == Lasso((0, 1, 1), (1, 1), 1)
 
 
-def test_to_stop_is_preferred_where_it_is_no_longer() -> None:
-    """Round in two steps, or two steps to where it stops."""
+def test_stuttering_is_preferred_to_a_loop_of_equal_length() -> None:
+    """The choice is between a cycle of two steps and two steps to a terminal state."""
     steps = [[(1, 1), (2, 1)], [(0, 1)], [(3, 1)], []]
     assert search(graph(steps), ANYTHING, [WEAK_0]) == Lasso((0, 2, 3), (1, 1), 2)
 
 
-def test_finds_the_same_again() -> None:
-    """Nothing depends on chance."""
+def test_the_search_is_deterministic() -> None:
     for seed in range(50):
         made = random_graph(random.Random(seed), 30)
         fair = random_fairness(random.Random(seed))
         assert search(made, ANYTHING, fair) == search(made, ANYTHING, fair)
 
 
-# -- the edges of what it takes -------------------------------------------------------------------
+# -- edge cases and limits ------------------------------------------------------------------------
 
 
 def test_a_graph_without_states_has_no_lasso() -> None:
-    """Nor has one at which nothing begins."""
+    """Neither has a graph without initial states."""
     assert search(graph([], initial=[]), ANYTHING) is None
     assert search(graph(ring(3), initial=[]), ANYTHING) is None
 
 
 def test_an_automaton_that_accepts_nothing_finds_nothing() -> None:
-    """One state without edges."""
     assert search(graph(ring(3)), automaton_of(FALSE)) is None
 
 
-def test_a_deep_graph_needs_no_stack() -> None:
+def test_a_deep_graph_does_not_overflow_the_stack() -> None:
     """A chain of 300,000 states that ends in a loop, and a ring as long."""
     deep = [[(state + 1, 1)] for state in range(300_000)] + [[(299_999, 1)]]
     found = search(graph(deep), ANYTHING, [WEAK_0])
@@ -297,7 +293,7 @@ def test_a_deep_graph_needs_no_stack() -> None:
 
 
 def test_a_large_automaton_costs_memory_only_where_it_is_reached() -> None:
-    """Twelve million nodes could be, and few are: six million bytes will do, not the fifty for all."""
+    """The product has 12 million possible nodes, which would take 50 MB. Few are reachable, so 6 MB is enough."""
     edges = tuple((Edge(frozenset(), min(place + 1, 199), 0),) for place in range(2000))
     made = view(graph(ring(6000)))
     found = find(made, Automaton(edges, 0), [WEAK_0], memory_bytes=6_000_000, poll=nothing)
@@ -308,8 +304,8 @@ def test_a_large_automaton_costs_memory_only_where_it_is_reached() -> None:
         find(made, Automaton(deep, 0), [WEAK_0], memory_bytes=6_000_000, poll=nothing)
 
 
-def test_where_memory_ends_there_is_a_refusal_or_the_right_answer() -> None:
-    """With any budget; a little is refused, in the words of the whole budget, and much is not."""
+def test_any_memory_budget_gives_the_right_answer_or_runs_out() -> None:
+    """Small budgets run out and large ones suffice. The message quotes the overall budget."""
     fair = [Constraint("strong", number) for number in range(64)]
     steps = [[((state + 1) % 3000, 1 << state % 64), (state * 7 % 2999, 1)] for state in range(3000)]
     made = view(graph(steps))
@@ -328,8 +324,7 @@ def test_where_memory_ends_there_is_a_refusal_or_the_right_answer() -> None:
         find(made, ANYTHING, fair, memory_bytes=1000, limit_bytes=3 << 30, poll=nothing)
 
 
-def test_more_acceptance_sets_than_bits_are_refused() -> None:
-    """64 are taken, 65 are not."""
+def test_more_than_64_acceptance_sets_are_refused() -> None:
 
     def with_sets(sets: int) -> Automaton:
         return Automaton(((Edge(frozenset(), 0, (1 << sets) - 1),),), sets)
@@ -339,8 +334,8 @@ def test_more_acceptance_sets_than_bits_are_refused() -> None:
         search(graph([[]]), with_sets(65))
 
 
-def test_bits_that_the_graph_does_not_have_are_our_own_fault() -> None:
-    """A guard or a constraint beyond the rows would read somebody else's memory."""
+def test_an_out_of_range_bit_is_an_internal_error() -> None:
+    """Such a guard or constraint would read out of bounds."""
     with pytest.raises(InternalError, match="bit 64"):
         search(graph([[]]), ANYTHING, [Constraint("weak", 64)])
     for kind in ("atom", "enabled", "taken"):
@@ -349,8 +344,8 @@ def test_bits_that_the_graph_does_not_have_are_our_own_fault() -> None:
 
 
 @pytest.mark.parametrize("error", [OutOfBudget("time is over"), KeyboardInterrupt()])
-def test_what_poll_raises_ends_the_search(error: BaseException) -> None:
-    """A search of many seconds is over at once, and its thread with it."""
+def test_an_exception_from_poll_ends_the_search(error: BaseException) -> None:
+    """A long search stops promptly, and its thread exits."""
     steps, enabled = cascade(4096, 4096)
     fair = [Constraint("strong", number) for number in range(4096)]
     made = view(graph(steps, enabled=enabled), mark_words=64)
@@ -371,7 +366,6 @@ def test_what_poll_raises_ends_the_search(error: BaseException) -> None:
 
 
 def test_compiles_without_a_warning(tmp_path: Path) -> None:
-    """As standard C, with all warnings."""
     flags = ["-std=c11", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC"]
     done = subprocess.run(
         ["cc", *flags, str(cycles.SOURCES / "cycles.c"), "-o", str(tmp_path / "out.so")],

@@ -1,4 +1,4 @@
-"""The native engine as a user meets it: the same results as CPython, within budgets, with clear errors."""
+"""End-to-end tests of the native engine: it matches CPython, respects budgets and gives clear errors."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def both(model: Any, **options: Any) -> tuple[Result, Result]:
 
 
 def seen(result: Result) -> tuple[Any, ...]:
-    """What must not depend on the engine."""
+    """The parts of a result that must not depend on the engine."""
     bounds = {(b.kind, b.bound, b.times, b.first_depth) for b in result.bounds_reached}
     properties = [(p.name, p.verdict, len(p.trace.steps) if p.trace else None) for p in result.properties]
     taken = {action.name: action.taken for action in result.actions}
@@ -61,16 +61,16 @@ def seen(result: Result) -> tuple[Any, ...]:
 )
 @pytest.mark.parametrize("symmetry", [True, False], ids=["symmetry", "whole"])
 @pytest.mark.parametrize("keep_going", [True, False], ids=["on", "first"])
-def test_both_engines_say_the_same(model: Any, symmetry: bool, keep_going: bool) -> None:
-    """Verdicts, counts, bounds, traces' lengths; values beyond storage classes are no exception."""
+def test_both_engines_agree(model: Any, symmetry: bool, keep_going: bool) -> None:
+    """Verdicts, counts, bounds and trace lengths match, even for values that overflow their C storage."""
     python, native = both(model, symmetry=symmetry, keep_going=keep_going)
     assert seen(native) == seen(python)
     assert (python.engine, native.engine) == ("python", "native")
 
 
 @pytest.mark.parametrize("model", [Stumbles(), Misjudges()], ids=["action", "property"])
-def test_what_raises_in_python_is_the_same_error_from_native_code(model: Any) -> None:
-    """The very message of the reference engine: code, place and text."""
+def test_an_exception_gives_the_same_error_in_both_engines(model: Any) -> None:
+    """The error code, source location and text all match."""
     problems = []
     for engine in ("python", "native"):
         with pytest.raises(SpecError) as raised:
@@ -80,8 +80,8 @@ def test_what_raises_in_python_is_the_same_error_from_native_code(model: Any) ->
     assert problems[0] == problems[1]
 
 
-def test_a_violation_in_the_last_level_leaves_nothing_open() -> None:
-    """Everything is expanded then, so the other properties have verdicts of their own."""
+def test_a_violation_in_the_last_level_leaves_no_property_undecided() -> None:
+    """All states have been expanded by then, so the other properties get verdicts too."""
     for workers in (1, 2):
         found = check(Returning(), engine="native", workers=workers)
         verdicts = {prop.name: prop.verdict.evidence for prop in found.properties}
@@ -93,15 +93,15 @@ def test_a_violation_in_the_last_level_leaves_nothing_open() -> None:
         }
 
 
-def test_states_are_counted_where_permutations_are_countless() -> None:
-    """Thirty-six nodes have more permutations than 128 bits count, and few states in every orbit."""
+def test_states_are_counted_even_if_the_group_order_overflows() -> None:
+    """Thirty-six nodes have more than 2^128 permutations, but every orbit is small."""
     found = check(Passing(nodes=36), engine="native")
     assert found.states.distinct == 36
     assert found.states.represented == sum(comb(36, held) * held for held in range(1, 37))
 
 
-def test_more_states_than_can_be_counted_are_no_fault() -> None:
-    """The verdicts stand; how many states the orbits stand for is not known."""
+def test_an_overflowing_state_count_is_not_an_error() -> None:
+    """The verdicts are still valid, but the number of represented states is unknown."""
     found = check(Queueing(), engine="native")
     assert found.states.distinct == 41
     assert found["deadlock_freedom"].verdict.evidence is Evidence.VIOLATED
@@ -114,7 +114,7 @@ def test_more_states_than_can_be_counted_are_no_fault() -> None:
 
 
 def problem_of(run: Callable[[], Result]) -> tuple[Any, ...]:
-    """What is told of a spec that is wrong."""
+    """The fields of the SpecError that `run` raises."""
     with pytest.raises(SpecError) as raised:
         run()
     problem = raised.value.problem
@@ -123,7 +123,7 @@ def problem_of(run: Callable[[], Result]) -> tuple[Any, ...]:
 
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
 def test_an_initial_state_outside_its_types_is_an_error(search: Any) -> None:
-    """The very error of the reference engine, and no bound that was reached."""
+    """It is the reference engine's error, and is not reported as a reached bound."""
     model = Overfull(most=2)
     python = problem_of(lambda: check(model, engine="python", search=search))
     native = problem_of(lambda: check(model, engine="native", search=search))
@@ -132,8 +132,7 @@ def test_an_initial_state_outside_its_types_is_an_error(search: Any) -> None:
     assert "an initial state puts 4" in python[1]
 
 
-def test_random_behaviours_from_outside_their_types_are_an_error() -> None:
-    """All of them begin with the initial states, so none is walked."""
+def test_simulation_rejects_an_initial_state_outside_its_types() -> None:
     model = Overfull(most=2)
     python = problem_of(lambda: simulate(model, behaviours=5, engine="python"))
     native = problem_of(lambda: simulate(model, behaviours=5, engine="native"))
@@ -142,15 +141,13 @@ def test_random_behaviours_from_outside_their_types_are_an_error() -> None:
 
 
 def test_any_number_of_workers_finds_the_same() -> None:
-    """Distinct, generated, depth, taken, bounds and traces' lengths."""
     model = TwoPhaseCommit(rms=6)
     one, *more = [check(model, engine="native", symmetry=False, workers=n) for n in (1, 2, 4)]
     assert [seen(result) for result in more] == [seen(one)] * 2
     assert one.states.distinct == 50_816
 
 
-def test_a_violation_is_as_short_with_many_workers() -> None:
-    """The shortest counterexample, whoever finds it."""
+def test_counterexamples_are_shortest_with_many_workers() -> None:
     for workers in (1, 3):
         result = check(TwoPhaseCommitUnilateralAbort(), engine="native", workers=workers)
         trace = result["consistency"].trace
@@ -159,7 +156,6 @@ def test_a_violation_is_as_short_with_many_workers() -> None:
 
 
 def test_depth_first_visits_the_same_states() -> None:
-    """All of them, though by other paths."""
     found = check(TwoPhaseCommit(rms=5), engine="native", symmetry=False, search="dfs")
     assert (found.states.distinct, found.states.generated) == (8832, 58_146)
     assert str(found.verdict) == "exhaustive for this size"
@@ -175,7 +171,7 @@ def test_depth_first_visits_the_same_states() -> None:
     ids=["states", "depth", "time"],
 )
 def test_a_budget_that_runs_out_is_unknown(budget: dict[str, Any], stopped: str) -> None:
-    """What was found so far is reported, and that it is not all."""
+    """The partial counts are reported along with the reason for stopping."""
     found = check(Endless(), engine="native", **budget)
     assert found.stopped == stopped
     assert found.verdict.evidence is Evidence.UNKNOWN
@@ -184,7 +180,7 @@ def test_a_budget_that_runs_out_is_unknown(budget: dict[str, Any], stopped: str)
 
 
 def test_memory_that_runs_out_is_unknown() -> None:
-    """A clean end within the budget, not the process's."""
+    """The search stops cleanly at the budget."""
     import psutil
 
     before = psutil.Process().memory_info().rss
@@ -197,7 +193,6 @@ def test_memory_that_runs_out_is_unknown() -> None:
 
 
 def test_a_search_can_be_interrupted() -> None:
-    """What `stopped` asks for is done soon, and the result says so."""
     told: list[int] = []
     found = check(
         Endless(),
@@ -210,7 +205,7 @@ def test_a_search_can_be_interrupted() -> None:
 
 
 def test_progress_is_reported_while_it_runs() -> None:
-    """Often enough for a live line, and growing."""
+    """The reported counts never decrease."""
     told: list[int] = []
     check(
         Endless(),
@@ -221,8 +216,8 @@ def test_progress_is_reported_while_it_runs() -> None:
     assert told == sorted(told)
 
 
-def test_compaction_states_its_probability_and_never_calls_itself_exhaustive() -> None:
-    """The same counts here, but evidence within bounds."""
+def test_compaction_reports_its_miss_probability_and_weakens_the_verdict() -> None:
+    """The counts are unchanged here, but the verdict is only "exhaustive within bounds"."""
     found = check(TwoPhaseCommit(rms=6), engine="native", symmetry=False, compact_bits=48)
     assert found.states.distinct == 50_816
     assert found.compaction is not None
@@ -236,23 +231,22 @@ def test_compaction_states_its_probability_and_never_calls_itself_exhaustive() -
 
 
 def test_the_engine_is_chosen_by_the_size_of_the_model() -> None:
-    """Small ones never see a compiler."""
+    """Small models are never compiled."""
     assert check(TwoPhaseCommit()).engine == "python"
     assert check(TwoPhaseCommit(rms=5), symmetry=False).engine == "native"
 
 
-def test_what_only_native_code_has_is_refused_by_the_reference_engine() -> None:
-    """Not ignored in silence."""
+def test_the_reference_engine_rejects_native_only_options() -> None:
     with pytest.raises(CallError, match="does not support --compact"):
         check(TwoPhaseCommit(), engine="python", compact_bits=40)
     with pytest.raises(CallError, match="does not support --workers"):
         check(TwoPhaseCommit(), engine="python", workers=2)
 
 
-def test_without_a_compiler_the_reference_engine_does_it_and_says_so(
+def test_without_a_compiler_the_check_falls_back_to_python_with_a_note(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Any
 ) -> None:
-    """With how to get one; asked for by name, the native engine refuses."""
+    """The note says how to get a compiler. An explicit request for the native engine is an error."""
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.delenv("CC", raising=False)
     monkeypatch.setattr("importlib.util.find_spec", lambda name, package=None: None)
@@ -265,22 +259,21 @@ def test_without_a_compiler_the_reference_engine_does_it_and_says_so(
         check(TwoPhaseCommit(), engine="native")
 
 
-def test_a_compiler_that_is_not_there_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    """CC is the user's own word."""
+def test_a_missing_compiler_named_by_cc_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CC", "no-such-compiler")
     with pytest.raises(CallError, match="CC names `no-such-compiler`"):
         check(TwoPhaseCommit(), engine="native")
 
 
 def test_a_parameter_may_range_over_very_many_values() -> None:
-    """Nobody numbers them: there is a loop for each of their parts."""
+    """Generated code loops over each component, so the values need not be numbered."""
     python, native = both(Writing(nodes=3), symmetry=False, max_depth=2)
     assert seen(native) == seen(python)
     assert native.states.distinct == 1 + 3 * 3 * 1000
 
 
-def test_a_state_that_is_too_wide_is_told_at_its_field() -> None:
-    """With what to declare; `auto` goes on with the reference engine."""
+def test_a_state_that_is_too_wide_is_reported_at_its_field() -> None:
+    """The `auto` engine falls back to the reference engine."""
     with pytest.raises(SpecError) as raised:
         check(TooWide(), engine="native")
     problem = raised.value.problem
@@ -291,7 +284,7 @@ def test_a_state_that_is_too_wide_is_told_at_its_field() -> None:
 
 
 def test_random_behaviours_do_not_depend_on_the_number_of_workers() -> None:
-    """The same seed, the same walks; another seed, others."""
+    """They depend on the seed."""
 
     def walked(seed: int, workers: int) -> Any:
         found = simulate(Paxos(), behaviours=200, depth=30, seed=seed, engine="native", workers=workers)
@@ -304,7 +297,6 @@ def test_random_behaviours_do_not_depend_on_the_number_of_workers() -> None:
 
 
 def test_random_behaviours_find_violations() -> None:
-    """With a real behaviour to show for it."""
     found = simulate(TwoPhaseCommitUnilateralAbort(), behaviours=5000, depth=40, engine="native")
     trace = found["consistency"].trace
     assert trace is not None
@@ -312,20 +304,19 @@ def test_random_behaviours_find_violations() -> None:
     assert trace.steps[0].action is None
 
 
-def test_many_random_behaviours_are_native_code_s_to_walk() -> None:
-    """A few are not worth a compiler."""
+def test_large_simulations_use_the_native_engine() -> None:
+    """A small simulation is not worth compiling."""
     assert simulate(Paxos(), behaviours=10).engine == "python"
     assert simulate(Paxos(), behaviours=2000).engine == "native"
 
 
-def test_calls_that_make_no_sense_are_told() -> None:
-    """Not found out by the runtime."""
+def test_depth_first_search_with_compaction_is_rejected() -> None:
     with pytest.raises(CallError, match="depth-first search cannot keep fingerprints"):
         check(TwoPhaseCommit(), engine="native", search="dfs", compact_bits=40)
 
 
-def test_what_is_violated_is_asked_no_more() -> None:
-    """Though it would raise in another state of the same level: both engines show the violation."""
+def test_a_violated_property_is_not_evaluated_again() -> None:
+    """It would raise in another state of the same level, yet both engines report the violation."""
     python, native = both(FailsAndRaises())
     for found in (python, native):
         trace = found["holds"].trace
@@ -334,7 +325,7 @@ def test_what_is_violated_is_asked_no_more() -> None:
 
 
 def replayed(model: Any, result: Result, name: str) -> list[Any]:
-    """The states of a trace, when the spec's own functions have taken every step of it."""
+    """Replay a trace with the spec's own functions, and return its states."""
     trace = result[name].trace
     assert trace is not None
     assert trace.steps[0].state == model.ground()
@@ -346,8 +337,8 @@ def replayed(model: Any, result: Result, name: str) -> list[Any]:
 @pytest.mark.parametrize("symmetry", [True, False], ids=["symmetry", "whole"])
 @pytest.mark.parametrize("wide", [1, 10**9], ids=["native", "escapes"])
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
-def test_long_behaviours_are_steps_of_the_spec(symmetry: bool, wide: int, search: Any) -> None:
-    """Rebuilt from stored forms, also through the actions that generated code leaves to CPython."""
+def test_long_traces_replay_on_the_spec(symmetry: bool, wide: int, search: Any) -> None:
+    """Traces are rebuilt from stored states, including steps that escape to CPython."""
     model = Falls(most=60, wide=wide)
     found = check(model, engine="native", symmetry=symmetry, search=search, keep_going=True)
     for name in ("not_at_the_top", "not_onto_the_top", "top"):
@@ -371,10 +362,10 @@ def late_after_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("late_after_the_search")
-def test_a_witness_that_takes_too_long_is_left_out_and_the_verdict_stays(
+def test_a_witness_is_omitted_after_the_timeout_but_the_verdict_stays(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """The depth is known at once; how it was reached is not, when the time is over."""
+    """The depth is known without rebuilding the trace."""
     monkeypatch.setattr("checker.engine.native.outcome.GRACE_S", 0.0)
     found = check(Ladder(), engine="native", timeout_s=3600)
     assert found.stopped is None
@@ -388,8 +379,7 @@ def test_a_witness_that_takes_too_long_is_left_out_and_the_verdict_stays(
 
 
 @pytest.mark.usefixtures("late_after_the_search")
-def test_a_counterexample_is_rebuilt_when_the_time_is_over() -> None:
-    """What refutes a property is wanted, whatever is left of the time."""
+def test_a_counterexample_is_rebuilt_even_after_the_timeout() -> None:
     found = check(Falls(), engine="native", timeout_s=3600, properties=["not_at_the_top"])
     trace = found["not_at_the_top"].trace
     assert trace is not None
@@ -398,7 +388,7 @@ def test_a_counterexample_is_rebuilt_when_the_time_is_over() -> None:
 
 @pytest.mark.parametrize("act", [check, simulate], ids=["check", "simulate"])
 def test_no_initial_state_is_the_same_error_from_both_engines(act: Callable[..., Result]) -> None:
-    """No verdict on nothing, and no talk of a boundary that is not there."""
+    """The error must not blame a boundary, because the spec has none."""
     problems = []
     for engine in ("python", "native"):
         with pytest.raises(SpecError) as raised:
@@ -409,8 +399,7 @@ def test_no_initial_state_is_the_same_error_from_both_engines(act: Callable[...,
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_an_exception_without_text_ends_the_sentence(engine: Any) -> None:
-    """No colon with nothing behind it."""
+def test_an_exception_without_a_message_leaves_no_trailing_colon(engine: Any) -> None:
     with pytest.raises(SpecError) as raised:
         check(AssertsNothingMore(), engine=engine)
     what = "the action `forget` of `AssertsNothingMore` raised AssertionError"

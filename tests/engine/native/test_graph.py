@@ -1,4 +1,4 @@
-"""Graphs of native searches: letters, steps and numbers as CPython has them, with any number of workers."""
+"""The state graph of a native search has the letters and steps that CPython computes, for any number of workers."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ SPECS = [
 
 
 def same(found: Compared) -> Compared:
-    """The two graphs of a search are equal, and not trivial."""
+    """Assert that the native and Python graphs are equal and not trivial."""
     assert found.native == found.python
     assert found.sorted
     assert len(found.native.states) > 1
@@ -50,7 +50,7 @@ def same(found: Compared) -> Compared:
 
 @pytest.mark.parametrize("spec", SPECS)
 def test_the_graph_of_a_spec_is_that_of_cpython(spec: str) -> None:
-    """Every spec of the library: atoms, enabled and taken steps, initial states, of some hundred states."""
+    """Compares atoms, enabled and taken steps, and initial states, for up to 400 states of every library spec."""
     same(compared(find(spec)(**SMALL.get(spec, {})), everything, budget=Budget(max_states=400)))
 
 
@@ -58,7 +58,7 @@ def test_the_graph_of_a_spec_is_that_of_cpython(spec: str) -> None:
 @pytest.mark.parametrize("choose", [members, around], ids=lambda c: c.__name__)
 @pytest.mark.parametrize("order", ["bfs", "dfs"])
 def test_lambdas_with_members_and_conditions(model: Any, choose: Any, order: Any) -> None:
-    """What lambdas take from around them, arguments by name and place, unions of steps, states after."""
+    """Covers captured variables, keyword and positional arguments, unions of steps, and next-state conditions."""
     found = same(compared(model, choose, order=order))
     assert len(set(found.native.atoms)) > 1
     assert len({mark for steps in found.native.steps for _, mark in steps}) > 4
@@ -70,12 +70,12 @@ def test_lambdas_with_members_and_conditions(model: Any, choose: Any, order: Any
     ids=lambda m: type(m).__name__,
 )
 def test_escapes_bounds_and_boundary(model: Any) -> None:
-    """Actions left to CPython; steps that leave bounds or the boundary enable, and are no edges."""
+    """Some actions escape to CPython. A step that exceeds a bound or the boundary is enabled but has no edge."""
     same(compared(model))
 
 
-def test_actions_that_generated_code_cannot_run_are_answered() -> None:
-    """The test above means something: CPython was asked, about actions and about atoms."""
+def test_cpython_evaluates_the_actions_and_atoms_that_escape() -> None:
+    """Control for the test above: its models really do escape."""
     assert compared(Detour()).escapes > 0
     with_atoms = compared(Returning(), around_escaping)
     assert same(with_atoms).escapes >= len(with_atoms.native.states)
@@ -90,21 +90,20 @@ def around_escaping(model: Any, letters: Letters) -> None:
 
 @pytest.mark.parametrize("model", [Passing(nodes=4), Lamps(), Ladder(wide=10**9, nodes=3, most=14)],
                          ids=lambda m: type(m).__name__)  # fmt: skip
-def test_with_symmetry_states_are_forms(model: Any) -> None:
-    """From form to form; a step to another state of the same orbit is one."""
+def test_with_symmetry_states_are_canonical_forms(model: Any) -> None:
     found = same(compared(model, symmetric, symmetry=True))
     assert len(found.native.states) < len(compared(model, symmetric).native.states)
 
 
-def test_what_cpython_offers_is_stored_as_a_form() -> None:
-    """With symmetry, where generated code cannot run an action."""
+def test_successors_computed_by_cpython_are_canonicalised() -> None:
+    """Covers an action that escapes in a search with symmetry."""
     found = same(compared(Leapfrog(), symmetric, symmetry=True))
     assert found.escapes > 10
     assert [len(steps) for steps in found.native.steps] == [1] * 28 + [0]
 
 
 def test_states_are_numbered_in_the_order_of_their_words() -> None:
-    """All of them depth first, each level of its own breadth first."""
+    """Depth-first search sorts all states together, and breadth-first search sorts each level."""
     deep = same(compared(Counters(most=40), around, order="dfs"))
     assert deep.words == sorted(deep.words)
     wide = same(compared(Counters(most=40), around))
@@ -112,15 +111,15 @@ def test_states_are_numbered_in_the_order_of_their_words() -> None:
     assert wide.native.initial == list(range(len(wide.native.initial)))
 
 
-def test_a_step_within_an_orbit_is_a_step() -> None:
-    """It changes the state, though not its form."""
+def test_a_step_within_an_orbit_is_a_self_loop() -> None:
+    """It changes the state but not its canonical form, so it is not stuttering."""
     found = same(compared(Lamps(), symmetric, symmetry=True))
     assert any(target == number for number, steps in enumerate(found.native.steps) for target, _ in steps)
 
 
 @pytest.mark.parametrize("symmetry", [False, True], ids=["whole", "symmetry"])
 def test_the_arrays_do_not_depend_on_the_workers(symmetry: bool) -> None:
-    """Numbers of states and of labels, and the order of edges."""
+    """State numbers, label numbers and edge order are deterministic."""
     model = find("paxos")(values=1) if not symmetry else Passing(nodes=9)
     choose = symmetric if symmetry else everything
     arrays = [compared_arrays(model, choose, symmetry, workers) for workers in (1, 2, 3)]
@@ -133,22 +132,22 @@ def compared_arrays(model: Any, choose: Any, symmetry: bool, workers: int) -> tu
     return compared(model, choose, symmetry=symmetry, workers=workers).arrays
 
 
-def test_escapes_do_not_disturb_the_numbers() -> None:
-    """What CPython adds is sorted in like the rest."""
+def test_escapes_do_not_affect_the_numbering() -> None:
+    """States that CPython adds are sorted with the rest."""
     found = [same(compared(Ladder(wide=10**9, most=40), members_of_hands, workers=n)) for n in (1, 3)]
     assert found[1].arrays == found[0].arrays
     assert found[0].escapes > 0
 
 
 def members_of_hands(model: Any, letters: Letters) -> None:
-    """Marks and atoms for one hand each."""
+    """Add an atom and a mark for each argument of `climbs`."""
     for node in letters.declaration.actions[0].parameters[0].type.members():
         letters.atom(lambda s, node=node: s.at[node] > 2)
         letters.mark(taken(model.climbs, node))
 
 
 def test_a_search_that_ended_at_a_budget_has_a_graph_of_what_it_stored() -> None:
-    """Steps to states that are not stored enable, and are no edges."""
+    """A step to a state that was not stored is enabled but has no edge."""
     found = same(compared(Counters(most=30), around, budget=Budget(max_states=100)))
     assert found.found.stopped is not None
     assert len(found.native.states) == 100
@@ -158,7 +157,6 @@ def test_a_search_that_ended_at_a_budget_has_a_graph_of_what_it_stored() -> None
 
 
 def test_more_marks_and_atoms_than_a_word_holds() -> None:
-    """Bits beyond 64."""
     found = same(compared(Counters(), many))
     assert max(found.native.atoms).bit_length() > 64
     assert max(found.native.enabled).bit_length() > 128
@@ -173,12 +171,12 @@ def many(model: Any, letters: Letters) -> None:
 
 
 def numbered(n: int) -> Any:
-    """A condition that is its own for each number."""
+    """A different step condition for each number."""
     return lambda s, by: (s.x + by + n) % 5 == 0
 
 
 def test_memory_counts_against_the_budget() -> None:
-    """A graph that does not fit ends with a reason, wherever it notices, and keeps to what it was given."""
+    """Whichever allocation fails, the build stays within its memory and reports that the budget ran out."""
     refused: list[tuple[str, bool]] = []
 
     def work(search: FinishedSearch) -> None:
@@ -202,8 +200,7 @@ def test_memory_counts_against_the_budget() -> None:
     assert all(kept and reason.startswith("the memory budget") for reason, kept in refused)
 
 
-def test_a_graph_can_be_stopped() -> None:
-    """What the meter says ends it; nothing of C runs on."""
+def test_building_a_graph_can_be_interrupted() -> None:
 
     def work(search: FinishedSearch) -> None:
         meter = Meter(Budget(), stopped=lambda: True)
@@ -215,8 +212,7 @@ def test_a_graph_can_be_stopped() -> None:
     same(compared(Counters(most=30), around, work=work))
 
 
-def test_what_an_atom_does_wrong_is_the_error_of_cpython() -> None:
-    """A predicate that raises somewhere ends with the message of the reference engine."""
+def test_an_atom_that_raises_gives_the_reference_engines_error() -> None:
     with pytest.raises(SpecError) as raised:
         compared(Counters(), lambda model, letters: letters.atom(lambda s: 6 // (s.x - 2) >= 0) and None)
     assert "ZeroDivisionError" in raised.value.problem.what or "raise" in raised.value.problem.what
@@ -231,8 +227,8 @@ def test_what_an_atom_does_wrong_is_the_error_of_cpython() -> None:
     ],
     ids=["division", "bytes", "a member named here"],
 )
-def test_what_is_outside_the_subset_is_a_located_error(predicate: Any, code: str) -> None:
-    """So that the reference engine takes over."""
+def test_an_atom_outside_the_subset_is_an_error_with_a_location(predicate: Any, code: str) -> None:
+    """This lets the check fall back to the reference engine."""
     with pytest.raises(SpecError) as raised:
         compared(Counters(), lambda model, letters: letters.atom(predicate) and None)
     assert raised.value.problem.code.startswith(code)
@@ -252,7 +248,7 @@ def test_a_method_of_another_model_is_refused() -> None:
 )
 @pytest.mark.parametrize("compiler", ["gcc", "clang"])
 def test_the_code_has_no_warnings(model: Any, compiler: str, tmp_path: Path) -> None:
-    """With letters and the runtime's part for them."""
+    """Covers the code for letters and the runtime's support for them."""
     if shutil.which(compiler) is None:
         pytest.skip(f"no {compiler}")
     choose = members_of_hands if isinstance(model, Ladder) else members
@@ -270,7 +266,7 @@ def test_the_code_has_no_warnings(model: Any, compiler: str, tmp_path: Path) -> 
 
 
 def test_a_large_universe_of_choices() -> None:
-    """Arguments that are records with members of sorts inside."""
+    """The arguments are records that contain sort members."""
 
     def choose(model: Any, letters: Letters) -> None:
         first = next(iter(letters.declaration.actions[0].parameters[0].type.members()))

@@ -1,4 +1,4 @@
-"""The making of graphs under the compiler's sanitizers, with escapes, several threads and too little memory."""
+"""Graph construction under the compiler's sanitizers, with escapes, several threads and too little memory."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ SANITIZERS = {"address": "address,undefined", "thread": "thread"}
 
 
 def rungs(model: Any, letters: Letters) -> None:
-    """Letters of which some need more than 64 bits."""
+    """Add letters, some of which need integers wider than 64 bits."""
     letters.atom(lambda s: any(s.at[node] > 3 for node in s.at))
     letters.atom(lambda s: all(s.at[node] * 10**30 > 10**31 for node in s.at))
     letters.mark(taken(where=lambda s, after: any(after.at[node] % 2 == 0 for node in s.at)))
@@ -35,8 +35,8 @@ def rungs(model: Any, letters: Letters) -> None:
     [(Counters(most=60), around), (Ladder(wide=10**9, most=120), rungs), (Passing(nodes=10), everything)],
     ids=["plain", "escapes", "forwards"],
 )
-def test_has_nothing_to_report(tmp_path: Path, sanitizer: str, model: Any, choose: Any) -> None:
-    """No bad access, no undefined behaviour, no leak, no race, and equal arrays for all workers."""
+def test_sanitizers_report_nothing(tmp_path: Path, sanitizer: str, model: Any, choose: Any) -> None:
+    """The driver also checks that the arrays are the same for any number of workers."""
     letters = letters_of(model, choose)
     text = generate_code(optimise(compile_model(letters.declaration, letters))).text
     source, driver = tmp_path / "unit.c", tmp_path / "driver"

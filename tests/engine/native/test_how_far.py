@@ -1,4 +1,4 @@
-"""What both engines tell beyond states and violations is the same: levels, ways out, what only stutters."""
+"""Both engines report the same search statistics: levels, reached bounds, and states that only stutter."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ WAITING = [
 
 
 def told(seen: Exploration) -> dict[str, Any]:
-    """All that must not depend on the engine."""
+    """The statistics that must not depend on the engine."""
     stuttering = seen.stuttering
     return {
         "levels": (seen.levels, seen.complete_depth, seen.complete, seen.stopped),
@@ -57,8 +57,8 @@ def told(seen: Exploration) -> dict[str, Any]:
 
 @pytest.mark.parametrize("model", WAITING, ids=lambda m: f"{type(m).__name__}{'Wide' * (m.wide > 1)}")
 @pytest.mark.parametrize("symmetry", [True, False], ids=["symmetry", "whole"])
-def test_both_engines_know_what_waits_for_ever(model: Any, symmetry: bool) -> None:
-    """With any number of workers, with fingerprints, and where generated code cannot go on."""
+def test_both_engines_find_the_same_stuttering_states(model: Any, symmetry: bool) -> None:
+    """Checked with several workers, with fingerprints, and with escapes."""
     python = told(found(model, symmetry=symmetry))
     for options in ({"workers": 1}, {"workers": 3}, {"compact_bits": 48}):
         native = found(model, "native", symmetry=symmetry, **options)
@@ -67,8 +67,8 @@ def test_both_engines_know_what_waits_for_ever(model: Any, symmetry: bool) -> No
 
 
 @pytest.mark.parametrize("model", [Polling(), Polling(wide=WIDE), Unanswered(wide=WIDE)])
-def test_depth_first_knows_the_same_of_states_that_are_never_left(model: Any) -> None:
-    """All but the depth, which is that of some path."""
+def test_depth_first_search_agrees_on_stuttering_states(model: Any) -> None:
+    """The depth is not compared, because it depends on the path."""
     python, native = (found(model, engine, order="dfs") for engine in ("python", "native"))
     assert len(native.violations) == len(python.violations)
     for one, other in [(native.stuttering, python.stuttering)]:
@@ -78,9 +78,12 @@ def test_depth_first_knows_the_same_of_states_that_are_never_left(model: Any) ->
 @pytest.mark.parametrize(
     "model", [Fenced(), Unanswered(crashes=3, wide=WIDE), TwoPhaseCommitUnilateralAbort(rms=3)]
 )
-def test_a_budget_of_states_ends_both_at_the_same_level(model: Any) -> None:
-    """The reference engine ends with the last state that it may store; native code only at one more, and so
-    it may know that the level is complete."""
+def test_a_state_budget_stops_both_engines_at_the_same_level(model: Any) -> None:
+    """The native engine may report one more complete level.
+
+    The reference engine stops at the last state that it may store. The native engine stops only when it finds one
+    more, so it may learn that the level is complete.
+    """
     for most in (1, 2, 7, 20):
         budget = Budget(max_states=most)
         python = found(model, keep_going=True, budget=budget)
@@ -91,16 +94,16 @@ def test_a_budget_of_states_ends_both_at_the_same_level(model: Any) -> None:
 
 
 @pytest.mark.parametrize("model", [Detour(), Fenced(), Unanswered(crashes=3, wide=WIDE)])
-def test_a_depth_budget_ends_both_with_the_same(model: Any) -> None:
-    """Bounds, actions and levels, also of what CPython did for generated code."""
+def test_a_depth_budget_gives_both_engines_the_same_statistics(model: Any) -> None:
+    """This includes steps that escape to CPython."""
     for deepest in (1, 2, 5):
         budget = Budget(max_depth=deepest)
         python = told(found(model, keep_going=True, budget=budget))
         assert told(found(model, "native", keep_going=True, budget=budget)) == python
 
 
-def test_an_interrupted_search_has_counted_what_it_met() -> None:
-    """The levels up to the complete depth are those of any search."""
+def test_an_interrupted_search_has_correct_level_counts() -> None:
+    """The complete levels match those of an uninterrupted search."""
     asked = iter([False] * 3)
     seen = found(Endless(), "native", meter=Meter(Budget(), stopped=lambda: next(asked, True)))
     assert seen.stopped == "interrupted"
@@ -110,8 +113,8 @@ def test_an_interrupted_search_has_counted_what_it_met() -> None:
     assert again.levels == seen.levels[: seen.complete_depth]
 
 
-def test_what_cpython_was_asked_is_counted_before_a_budget_ends_the_search() -> None:
-    """The only bound is met by an action that generated code could not run."""
+def test_escaped_steps_are_counted_before_a_budget_ends_the_search() -> None:
+    """Only an action that escapes reaches the bound."""
     model, budget = Unanswered(crashes=0, wide=WIDE), Budget(max_states=2)
     seen = found(model, "native", symmetry=False, workers=1, budget=budget)
     assert seen.stopped == "the budget of 2 states ran out"
@@ -119,8 +122,9 @@ def test_what_cpython_was_asked_is_counted_before_a_budget_ends_the_search() -> 
     assert seen.actions["crashes_once_more"].taken == sum(times for _, times in seen.left_to_python) > 0
 
 
-def test_a_budget_that_runs_out_in_cpython_leaves_what_was_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The level that was expanded is known, and the search ends without the answer."""
+def test_a_budget_that_runs_out_during_an_escape_keeps_the_partial_result(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
 
     def too_late(host: Host, running: SearchHandle) -> None:
         raise OutOfBudget("no time is left")
@@ -133,7 +137,7 @@ def test_a_budget_that_runs_out_in_cpython_leaves_what_was_found(monkeypatch: py
 
 @pytest.mark.parametrize("workers", [1, 2, 3])
 def test_whole_levels_are_the_same_for_every_engine(workers: int) -> None:
-    """A budget that ends with a level leaves nothing to chance: which states were seen, and what is violated."""
+    """With `whole_levels`, the states seen and the violations found are deterministic."""
     budget = Budget(max_states=50, whole_levels=True)
     asked = CheckOptions(budget=budget, symmetry=False, temporal=False)
     slow = run_check(Paxos(), evolve(asked, engine="python"))

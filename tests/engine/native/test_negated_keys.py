@@ -1,4 +1,4 @@
-"""The opposite of a truth value whose place a loop knows is at another place."""
+"""`table[not flag]` must not reuse the index computed for `table[flag]`."""
 
 from __future__ import annotations
 
@@ -34,8 +34,7 @@ class Opposites(Model[Pair]):
         return not any(s.of[side] and s.of[not side] for side in s.of)
 
 
-def test_a_map_is_asked_for_the_opposite_of_a_parameter() -> None:
-    """`s.of[not side]` is the other entry in generated code as it is in CPython."""
+def test_a_map_can_be_indexed_by_a_negated_parameter() -> None:
     python, native = (
         checker.check(Opposites(), engine=engine, deadlock=False) for engine in ("python", "native")
     )

@@ -1,4 +1,4 @@
-"""The native engine on machines that the tests do not run on: Macs, 64-bit Arm, other C libraries."""
+"""The native engine's C on other platforms: macOS, 64-bit Arm and other C libraries."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ ARM = ["-static", "-std=gnu11", "-O1", "-w", "-pthread", f"-I{RUNTIME}"]
 
 
 @pytest.mark.parametrize("machine", MACHINES)
-def test_clang_takes_the_runtime_and_the_search_for_lassos(machine: str) -> None:
+def test_clang_accepts_the_runtime_and_the_lasso_search(machine: str) -> None:
     """The hand-written C, with actions that may escape."""
     assert complaints(MODELS / "driver.c", machine) == ""
     assert complaints(CYCLES / "cycles.c", machine, CYCLES) == ""
@@ -34,10 +34,10 @@ def test_clang_takes_the_runtime_and_the_search_for_lassos(machine: str) -> None
 
 @pytest.mark.parametrize("machine", MACHINES)
 @pytest.mark.parametrize("model", [TwoPhaseCommit(), Ladder()], ids=["plain", "escapes"])
-def test_clang_takes_generated_code(
+def test_clang_accepts_generated_code(
     machine: str, model: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Letters of temporal properties and symmetry are part of it."""
+    """This includes the code for temporal properties and symmetry."""
     source = tmp_path / "model.c"
     text = c_of(model, monkeypatch)
     for unit in (text, model_unit(text, "model").text, runtime_unit().text):
@@ -50,8 +50,9 @@ def test_clang_takes_generated_code(
 @pytest.mark.parametrize(
     "spec", [entry.id for entry in library()[0] if not entry.variant_of and entry.id not in PYTHON_ONLY]
 )
-def test_clang_takes_the_library_on_a_mac(spec: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Every protocol, with its default constants."""
+def test_clang_accepts_every_library_spec_for_macos(
+    spec: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     model = next(entry.cls for entry in library()[0] if entry.id == spec)
     source = tmp_path / "model.c"
     source.write_text(c_of(model(), monkeypatch), encoding="utf-8")
@@ -59,7 +60,7 @@ def test_clang_takes_the_library_on_a_mac(spec: str, tmp_path: Path, monkeypatch
 
 
 def on_arm(source: Path, program: Path) -> list[str]:
-    """What a C program prints on 64-bit Arm, emulated; the test is skipped where nothing can make or run it."""
+    """The output of a C program on emulated 64-bit Arm. Skips the test without a cross compiler and QEMU."""
     tools = [shutil.which(name) for name in ("aarch64-linux-gnu-gcc", "qemu-aarch64")]
     if None in tools:
         pytest.skip(
@@ -73,16 +74,18 @@ def on_arm(source: Path, program: Path) -> list[str]:
 
 
 @pytest.mark.external
-def test_escapes_land_where_they_should_on_arm(tmp_path: Path) -> None:
-    """Searches of every order over a graph with escapes; the program compares one thread with several."""
+def test_escapes_work_on_arm(tmp_path: Path) -> None:
+    """The driver searches a graph with escapes, and compares one thread with several."""
     printed = on_arm(MODELS / "driver.c", tmp_path / "driver")
     assert [line.split(":")[0] for line in printed] == ["breadth first", "stopped at a violation", "compact"]
 
 
 @pytest.mark.parametrize("model", [TwoPhaseCommit(), Paxos()], ids=lambda m: type(m).__name__)
 @pytest.mark.external
-def test_arm_finds_what_python_finds(model: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """All states, with one thread and with four."""
+def test_state_counts_on_arm_match_python(
+    model: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Checked with one thread and with four."""
     source = tmp_path / "model.c"
     driver = (MODELS / "search_driver.c").read_text(encoding="utf-8")
     source.write_text(c_of(model, monkeypatch) + driver, encoding="utf-8")

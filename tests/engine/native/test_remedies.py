@@ -1,4 +1,4 @@
-"""A compiler that refuses a flag, or does not work: flags are left out, and the advice names what helps here."""
+"""Unsupported compiler flags are dropped, and a broken compiler gets advice that fits the machine."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ TEXT = "int answer(void) { return 42; }\n"
 
 @pytest.fixture(autouse=True)
 def alone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A cache of the test's own, nothing known of any compiler, and no flags of the user."""
+    """Isolate the test: use a private cache, forget probed compilers, and unset CFLAGS."""
     monkeypatch.setenv("QUORATE_CACHE", str(tmp_path / "a cache of Jürgen"))
     monkeypatch.delenv("CFLAGS", raising=False)
     monkeypatch.setattr(compiler, "_taken", {})
 
 
 def picky(folder: Path, refused: str, name: str = "picky") -> Compiler:
-    """The machine's compiler, but for what a pattern of the shell matches among its arguments."""
+    """A wrapper around the machine's compiler that fails on any argument that matches a shell pattern."""
     script, real = folder / name, shutil.which("cc")
     script.write_text(
         f'#!/bin/sh\nfor given in "$@"; do case "$given" in {refused}) echo "error: no $given" >&2; exit 1;; esac; done\n'
@@ -40,7 +40,7 @@ def picky(folder: Path, refused: str, name: str = "picky") -> Compiler:
 
 @pytest.mark.parametrize("refused", ["-march=native", "-fpeel-loops", "-m*=native|-f*-loops"])
 def test_a_refused_flag_is_left_out(tmp_path: Path, refused: str) -> None:
-    """The other flags stay; the next model is compiled without a question."""
+    """The other flags are kept, and the next build does not probe the compiler again."""
     one = picky(tmp_path, refused)
     assert load(cache.library(TEXT, "model", one)).answer() == 42
     before = len((tmp_path / "calls").read_text().splitlines())
@@ -52,23 +52,22 @@ def test_a_refused_flag_is_left_out(tmp_path: Path, refused: str) -> None:
 
 
 def told(one: Compiler, text: str = TEXT) -> str:
-    """What is advised where a text does not compile."""
+    """The advice in the error for a failed compilation."""
     with pytest.raises(CallError) as raised:
         cache.library(text, "model", one)
     assert raised.value.problem.code == "native/compiler-fails"
     return raised.value.problem.instead
 
 
-def test_wrong_flags_of_the_user_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """No other compiler would take them."""
+def test_invalid_cflags_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Another compiler would not help."""
     monkeypatch.setenv("CFLAGS", "-fno-such-flag")
     assert told(picky(tmp_path, "-never")).startswith("CFLAGS is `-fno-such-flag`")
 
 
-def test_another_compiler_of_the_machine_is_named_once_it_has_worked(
+def test_another_compiler_is_suggested_only_if_it_works(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A broken one is not."""
     broken, works = picky(tmp_path, "*", "broken"), picky(tmp_path, "-never", "works")
     monkeypatch.setattr(remedies, "installed", lambda: iter([broken.command, works.command]))
     assert f"set CC to `{shlex.join(works.command)}`" in told(broken)
@@ -76,8 +75,9 @@ def test_another_compiler_of_the_machine_is_named_once_it_has_worked(
     assert "ziglang>=" in told(broken)
 
 
-def test_nobody_is_sent_to_the_wheel_that_has_failed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its clang is what has just failed."""
+def test_ziglang_is_not_suggested_if_it_is_the_compiler_that_failed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     script = picky(tmp_path, "*").command[0]
     monkeypatch.setattr(remedies, "installed", lambda: iter([]))
     monkeypatch.setattr(sys, "platform", "darwin")
@@ -86,23 +86,24 @@ def test_nobody_is_sent_to_the_wheel_that_has_failed(tmp_path: Path, monkeypatch
     assert "xcode-select --install" in advice
 
 
-def test_text_that_does_not_compile_is_reported_with_its_first_errors(tmp_path: Path) -> None:
-    """A compiler that works is not blamed."""
+def test_a_working_compiler_is_not_blamed_for_invalid_source(tmp_path: Path) -> None:
     assert "Small programs compile here" in told(
         picky(tmp_path, "-never"), "int answer(void) { return what; }"
     )
 
 
-def test_a_library_that_is_none_is_told(tmp_path: Path) -> None:
-    """As for another processor, or from a folder from which nothing may run."""
+def test_a_library_that_cannot_be_loaded_is_reported(tmp_path: Path) -> None:
+    """This happens with a library for another processor, or on a noexec file system."""
     (tmp_path / "model.so").write_text("no library")
     with pytest.raises(CallError, match="cannot be loaded") as raised:
         load(tmp_path / "model.so")
     assert "QUORATE_CACHE" in raised.value.problem.instead
 
 
-def test_a_cache_without_a_folder_in_its_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The system would look for a bare name among its own libraries."""
+def test_a_relative_cache_folder_gives_an_absolute_library_path(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The loader would look up a bare file name among the system libraries."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("QUORATE_CACHE", ".")
     path = cache.library(TEXT, "Zähler", picky(tmp_path, "-never"))
@@ -111,8 +112,8 @@ def test_a_cache_without_a_folder_in_its_name(tmp_path: Path, monkeypatch: pytes
     assert load(path).answer() == 42
 
 
-def test_nobody_needs_a_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As in a container whose user is only a number."""
+def test_the_cache_works_without_a_home_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """This happens in a container whose user has only a numeric id."""
 
     def homeless() -> Path:
         raise RuntimeError("Could not determine home directory.")
@@ -124,24 +125,24 @@ def test_nobody_needs_a_home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 
 
 @pytest.mark.parametrize("variable", ["CC", "CFLAGS"])
-def test_a_quotation_mark_that_is_not_closed_is_the_callers_to_close(
+def test_an_unclosed_quote_in_a_variable_is_a_usage_error(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str
 ) -> None:
-    """It is no fault of ours, and the message names the variable."""
+    """The message names the variable."""
     monkeypatch.setenv(variable, "cc '-O2")
     with pytest.raises(CallError, match=f"the environment variable {variable} is `cc '-O2`") as raised:
         compiler.require_compiler().run(tmp_path / "x.c", tmp_path / "x.so", tmp_path)
     assert raised.value.problem.code == "native/unclosed-quote"
 
 
-def test_an_empty_name_is_no_name(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A CI often sets a variable to nothing, or to a space."""
+def test_a_blank_cc_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
+    """CI systems often set a variable to an empty string or a space."""
     monkeypatch.setenv("CC", " ")
     assert compiler.find_compiler() is not None
 
 
-def test_a_program_that_the_system_cannot_run_compiles_nothing(tmp_path: Path) -> None:
-    """One for another processor, say; a compiler that works is named in its place."""
+def test_a_compiler_that_cannot_be_executed_is_reported(tmp_path: Path) -> None:
+    """For example, it may be built for another processor."""
     foreign = tmp_path / "cc"
     foreign.write_bytes(b"\x7fELF for a processor that nobody has")
     foreign.chmod(0o755)
@@ -149,6 +150,6 @@ def test_a_program_that_the_system_cannot_run_compiles_nothing(tmp_path: Path) -
 
 
 def test_flags_in_any_encoding_are_passed_on(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A folder whose name is no UTF-8 is one all the same."""
+    """A path need not be valid UTF-8."""
     monkeypatch.setenv("CFLAGS", "-I/home/J\udcfcrgen")
     assert load(cache.library(TEXT, "model", picky(tmp_path, "-never"))).answer() == 42

@@ -233,7 +233,7 @@ def test_the_engines_agree_on_the_order_of_a_set(spec):
 
 
 @pytest.mark.parametrize("spec", [OneOrderOfThree, OneOrderOfMany, WriteBeforeBreak, CollidingKeys])
-def test_a_loop_is_not_judged_by_a_sample_of_orders(spec):
+def test_a_loop_is_not_decided_from_a_sample_of_orders(spec):
     for engine in ("python", "native"):
         assert check_model(spec(), engine=engine).violated
     assert not prove_model(spec()).holds

@@ -1,7 +1,7 @@
-"""Random well-typed expressions of the IR, over types of every kind.
+"""Generates random well-typed IR expressions over all types.
 
-A grammar by type: for each kind of type the nodes that give such a value.  Names are unique, as the IR
-demands; the same seed gives the same expressions.  Knows neither the interpreter nor C.
+The grammar lists, for each type, the nodes that produce a value of that type. Names are unique, as the IR requires,
+and the same seed gives the same expressions. It is independent of the interpreter and the C emitter.
 """
 
 from __future__ import annotations
@@ -204,7 +204,7 @@ def _if(g: Grammar, kind: FiniteType, depth: int) -> Expr:
 
 
 def _if_is(g: Grammar, kind: FiniteType, depth: int) -> Expr:
-    """A case analysis, after which the option is known."""
+    """A type test on a union value, which narrows it in the branch."""
     option = g.random.choice(MIXED.options)
     name = g.fresh("known")
     value = Local(g.random.choice([k for k, t in g.known if t == MIXED]), type=MIXED)

@@ -1,8 +1,7 @@
-"""Functions of the IR compiled to C and called: do they give the value that is expected of them?
+"""Compiles IR expressions to C and checks that they evaluate to the expected values.
 
-For each pair of an expression and a value there are two functions: one with the expression as its
-body, and one that compares what it gives with the value.  All of them are one shared library; an escape
-comes back as an answer of its own.
+Each case becomes two functions: one evaluates the expression, and the other compares the result with the expected
+value. All functions go into one shared library. An escape to CPython is returned as a distinct result.
 """
 
 from __future__ import annotations
@@ -41,13 +40,13 @@ WARNINGS = ["-Wall", "-Wextra", "-Werror", "-Wno-unused-function", "-Wno-maybe-u
 
 
 def free(node: Expr, environment: dict[str, Any]) -> list[Local]:
-    """The names of the environment that an expression mentions, each once."""
+    """The free variables of an expression that the environment binds, without duplicates."""
     found = {n.name: n for n in iter_subexpressions(node) if isinstance(n, Local) and n.name in environment}
     return list(found.values())
 
 
 def functions(cases: Sequence[tuple[Expr, Any]], environment: dict[str, Any]) -> list[Function]:
-    """Two functions for each case: the expression, and whether its value is the expected one."""
+    """Two functions for each case: one evaluates the expression, the other compares it with the expected value."""
     made = []
     for number, (node, expected) in enumerate(cases):
         names = free(node, environment)
@@ -70,7 +69,7 @@ class Unfolded(Unit):
 
 
 def unit_of(program: Program, checks: Sequence[str]) -> str:
-    """The C of some functions without parameters, and one that calls them by number."""
+    """C source for some parameterless functions, plus a dispatcher that calls them by number."""
     layouts = Layouts(program)
     unit = Unfolded(program, layouts)
     calls = []
@@ -87,7 +86,7 @@ def unit_of(program: Program, checks: Sequence[str]) -> str:
 
 
 def compiled(text: str, folder: Path, *flags: str) -> ctypes.CDLL:
-    """The C as a loaded library; warnings are errors."""
+    """Compile and load C source, treating warnings as errors."""
     source, library = folder / "unit.c", folder / "unit.so"
     source.write_text(text)
     command = ["gcc", "-std=gnu11", "-O1", *WARNINGS, *flags, "-shared", "-fPIC"]

@@ -1,4 +1,4 @@
-"""Loops that update the state, and calls that are not repeated: the successors are those of CPython."""
+"""Generated code computes CPython's successors for loops that update the state and for cached calls."""
 
 from __future__ import annotations
 
@@ -112,7 +112,7 @@ class Writing(Model[Desk]):
 
 
 def test_successors_are_those_of_cpython(tmp_path: Path) -> None:
-    """In states that are reached, and in others by chance."""
+    """Checked in reachable states and in random ones."""
     wrong, left = differences(declare(Writing()), tmp_path, 60)
     assert (wrong, left) == ([], 0)
 

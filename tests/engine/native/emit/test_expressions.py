@@ -1,4 +1,4 @@
-"""Random expressions in C against the interpreter: the same values, and stuck where it is stuck."""
+"""Differential test of random expressions: C gives the interpreter's values, and escapes where it gets stuck."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ EMPTY = Program("Expressions", (), POINT, (), (), (), (), (), ())
 
 
 def values(cases: list[Expr], environment: dict[str, Any]) -> list[Any]:
-    """What the interpreter makes of each."""
+    """The interpreter's value for each case, or STUCK."""
     machine = Evaluator(EMPTY)
     found = []
     for case in cases:
@@ -32,7 +32,7 @@ def values(cases: list[Expr], environment: dict[str, Any]) -> list[Any]:
 
 
 def differences(seed: int, many: int, depth: int, folder: Path) -> tuple[list[str], int]:
-    """Where C and the interpreter differ, and how often C gave a value at all."""
+    """The cases on which C and the interpreter differ, and the number for which C returned the right value."""
     grammar = Grammar(seed)
     cases = [grammar.expression(grammar.random.choice(KINDS), depth) for _ in range(many)]
     expected = values(cases, grammar.environment)
@@ -49,8 +49,8 @@ def differences(seed: int, many: int, depth: int, folder: Path) -> tuple[list[st
     return wrong, sum(answer == 1 for answer in answers)
 
 
-def test_random_expressions_mean_the_same_in_c(tmp_path: Path) -> None:
-    """Never another value; and a value nearly always where the interpreter has one."""
+def test_random_expressions_evaluate_the_same_in_c(tmp_path: Path) -> None:
+    """C never returns a different value, and returns one for most expressions."""
     wrong, given = differences(1, 250, 3, tmp_path)
     assert wrong == []
     assert given > 150

@@ -1,4 +1,4 @@
-"""Loops with several accumulators: each round assigns them all at once, from what they were before it."""
+"""Loops with several accumulators assign them simultaneously, from their values before the iteration."""
 
 from __future__ import annotations
 
@@ -39,13 +39,13 @@ def item(place: int) -> Expr:
 
 
 def after_let(then: Expr, other: Expr, result: Expr) -> Expr:
-    """One pair or the other by the size of x, taken apart and put together again."""
+    """Bind `t` to one of two pairs, depending on whether x < 2, and evaluate `result`."""
     small = n.Less(X, n.Literal(2, type=INT), strict=True, type=BOOL)
     return n.Let("t", n.If(small, then, other, type=PAIR), result, type=PAIR)
 
 
 def named(body: Expr) -> Expr:
-    """The items of t under names of their own."""
+    """Bind the items of `t` to `c` and `d` in `body`."""
     return n.Let("c", item(0), n.Let("d", item(1), body, type=PAIR), type=PAIR)
 
 
@@ -63,8 +63,8 @@ BODIES: list[Expr] = [
 
 
 @pytest.mark.parametrize("at", range(len(BODIES)))
-def test_the_accumulators_of_a_loop_change_together(at: int, tmp_path: Path) -> None:
-    """Exchanged, kept, taken out of tuples of branches: as the interpreter has it."""
+def test_loop_accumulators_are_assigned_simultaneously(at: int, tmp_path: Path) -> None:
+    """Swapped, unchanged and conditionally computed accumulators all match the interpreter."""
     start = (n.Literal(1, type=INT), n.Literal(10, type=INT))
     case = n.Fold(("a", "b"), start, "x", GIVEN, None, BODIES[at], type=PAIR)
     known = {"given": (1, 3, 0, 5, 1, 2)}

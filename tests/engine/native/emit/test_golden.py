@@ -1,6 +1,6 @@
-"""The C of the functions of some specs, as an engineer reads it: golden files.
+"""Golden files of the C that is generated for the functions of some specs.
 
-Types and the operations on them are left out; they have their own tests.
+Types and their operations are left out, because they have their own tests.
 """
 
 from __future__ import annotations
@@ -18,16 +18,15 @@ LONGEST_LINE = 110
 
 
 @pytest.mark.parametrize("spec", ["two-phase-commit", "paxos"])
-def test_the_functions_of_a_spec_read_like_c(spec: str, golden: Golden) -> None:
-    """Under the names of the spec, with where they come from."""
+def test_generated_functions_match_the_golden_files(spec: str, golden: Golden) -> None:
+    """They keep the spec's names and cite their source locations."""
     text = generate_code(optimise(compile_model(declare(find(spec)())))).text
     start, end = text.index("/* initial"), text.index('#include "search.c"')
     golden(f"c/{spec}.c", text[start:end])
 
 
 @pytest.mark.parametrize("spec", ["two-phase-commit", "voting", "paxos", "raft"])
-def test_lines_are_short_enough_to_read(spec: str) -> None:
-    """Lines that could be broken are."""
+def test_generated_lines_are_within_the_length_limit(spec: str) -> None:
     text = generate_code(optimise(compile_model(declare(find(spec)())))).text
     start, end = text.index("/* initial"), text.index("state_pack")
     long = [line for line in text[start:end].splitlines() if len(line) > LONGEST_LINE]

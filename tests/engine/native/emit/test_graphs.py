@@ -1,8 +1,8 @@
-"""What generated code does in a state is what CPython does in it: every transition, every predicate.
+"""Generated code agrees with CPython on every transition and every predicate of a state.
 
-For every correct spec of the library and some broken variants, in states that a search reaches first and in
-random ones.  Where CPython raises, generated code leaves the action to the host; it may do so elsewhere,
-but in these specs it never needs to.
+The test covers every correct library spec and some broken variants, in the first reachable states and in random
+states. Where CPython raises, generated code must escape to the host. It may escape elsewhere too, but only the
+specs in `HOSTED` need to.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ RUNTIME = Path(__file__).resolve().parents[4] / "checker" / "engine" / "native" 
 BEYOND = "beyond the boundary"
 LEFT_TO_THE_HOST = "left to the host"
 HOSTED = {
-    "raft-sketch",  # a candidate that leads at once, in the term after the last
-    "raft-any-size",  # the history has a candidate's own vote in the term after the last
+    "raft-sketch",  # a candidate becomes leader at once, in a term beyond the bound
+    "raft-any-size",  # the history records a candidate's own vote in a term beyond the bound
     "reference-raft-proof",  # likewise
     "multi-paxos-proof",
-    "grow-only-counter-adds",  # counters that count something twice, and more than there is
+    "grow-only-counter-adds",  # double counting takes the counters beyond their bounds
     "grow-only-counter-one-entry",
     "versioned-counter-sketch",
 }
@@ -49,7 +49,7 @@ KINDS = {"always": Kind.ALWAYS, "step": Kind.STEP, "sometimes": Kind.SOMETIMES}
 
 
 def loaded(made: Generated, folder: Path, *flags: str) -> Library:
-    """The generated code with the runtime, compiled without a single warning."""
+    """Compile and load the generated code with the runtime, treating warnings as errors."""
     source, library = folder / "model.c", folder / "model.so"
     source.write_text(made.text)
     command = ["gcc", "-std=gnu11", "-O1", *WARNINGS, *flags, f"-I{RUNTIME}", "-shared", "-fPIC", "-pthread"]
@@ -59,8 +59,11 @@ def loaded(made: Generated, folder: Path, *flags: str) -> Library:
 
 
 def by_reference(declaration: Declaration, made: Generated, pair: tuple[Any, Any]) -> dict[str, Any]:
-    """What CPython makes of a state: for each action its successors with how often they come, as packed
-    words or the text of the bound that they leave; for each predicate its answer."""
+    """Evaluate every action and predicate in a state with CPython.
+
+    An action maps to the counts of its successors, each given as packed words or as the bound that it exceeds. A
+    predicate maps to its value.
+    """
     outcomes = by_cpython(declaration, pair)
     expected: dict[str, Any] = {
         p.name: outcomes[p.name] for p in (*declaration.properties, *declaration.lemmas)
@@ -80,7 +83,7 @@ def by_reference(declaration: Declaration, made: Generated, pair: tuple[Any, Any
 
 
 def packed(declaration: Declaration, made: Generated, state: Any) -> Any:
-    """A state as words, the text of the bound that it leaves, or that it lies beyond the boundary."""
+    """A state as packed words, or the text of the bound that it exceeds, or BEYOND if it is outside the boundary."""
     fault = declaration.state.fault(state)
     if fault is not None:
         return bound_text(fault).removeprefix(".")
@@ -90,7 +93,7 @@ def packed(declaration: Declaration, made: Generated, state: Any) -> Any:
 
 
 def by_library(library: Library, made: Generated, pair: tuple[Any, Any]) -> dict[str, Any]:
-    """What generated code makes of it, in the same form."""
+    """Like `by_reference`, but evaluated by generated code."""
     words, after = (made.codec.encode(state) for state in pair)
     assert words is not None
     found: dict[str, Any] = {name: Counter() for name in made.actions}
@@ -113,10 +116,10 @@ def by_library(library: Library, made: Generated, pair: tuple[Any, Any]) -> dict
 def differences(
     declaration: Declaration, folder: Path, number: int, *flags: str, anywhere: bool = True
 ) -> tuple[list[Any], int]:
-    """Where the two differ, and how often generated code left something to the host in a reached state.
+    """The disagreements with CPython, and the number of escapes in reachable states.
 
-    In others it may, or CPython may raise alone: which member of a set decides a quantifier before
-    another raises depends on the order in which they come.
+    In random states, generated code may escape, and CPython may raise where generated code does not: whether one
+    member of a set decides a quantifier before another raises depends on the iteration order.
     """
     made = generate_code(optimise(compile_for_search(evolve(declaration, refinements=()))[0]))
     reached = reachable(declaration, number)
@@ -139,13 +142,10 @@ def differences(
 
 @pytest.mark.parametrize("instance", [marked(instance) for instance in INSTANCES])
 @restart_if_outgrown  # a state here may need a wider type than the declaration has guessed
-def test_specs_mean_the_same_in_c_and_to_cpython(
+def test_generated_code_agrees_with_cpython_on_library_specs(
     instance: tuple[str, dict[str, Any]], tmp_path: Path
 ) -> None:
-    """State by state: every successor of every action, every predicate; nothing is left to the host.
-
-    But for what `HOSTED` says.
-    """
+    """Only the specs in `HOSTED` escape to the host."""
     wrong, left = differences(declared(*instance), tmp_path, 40, anywhere=not instance[0].startswith(TIES))
     assert wrong == []
     assert (left > 0) == (instance[0] in HOSTED)

@@ -1,4 +1,4 @@
-"""Conditions on members of small sets as masks: the same values as the interpreter's, without a test per member."""
+"""Conditions on the members of small sets compile to bit masks, and give the interpreter's values."""
 
 from __future__ import annotations
 
@@ -40,13 +40,13 @@ NUMBER, PLACE, COLOURED, SOME = (
 
 
 def field(member: Local, option: RecordType, name: str) -> Expr:
-    """A field of a member, which is one of these records."""
+    """Access a field of a member, narrowing the member to `option` first if needed."""
     record = member if member.type == option else n.As(member, type=option)
     return n.Field(record, name, type=dict(option.fields)[name])
 
 
 def conditions(member: Local, option: RecordType) -> list[Expr]:
-    """What may be asked of a member that is this option: of it alone, or in comparison with something."""
+    """Conditions on a member of type `option`, on its own or compared with a variable, and their negations."""
     if option == VOTE:
         by, digit = field(member, VOTE, "by"), field(member, VOTE, "digit")
         found: list[Expr] = [
@@ -92,7 +92,7 @@ def node(random: Random, number: int) -> Expr:
 
 
 def environment(random: Random) -> dict[str, Any]:
-    """Values of everything that is mentioned; the number may be no value of the fields."""
+    """Random values for all free variables; the number may be outside the range of the fields."""
     points = [Point(x, color) for x in range(4) for color in Color]
     votes = [Vote(by, digit) for by in NODE.members() for digit in range(-1, 3)]
     return {
@@ -105,8 +105,8 @@ def environment(random: Random) -> dict[str, Any]:
     }
 
 
-def test_masks_let_through_what_the_conditions_do(tmp_path: Path) -> None:
-    """The same value, for numbers too that no member has."""
+def test_masks_select_the_same_members_as_the_conditions(tmp_path: Path) -> None:
+    """This includes comparisons with numbers that no member has."""
     random = Random(0)
     known = [environment(random) for _ in range(4)]
     cases = [node(random, number) for number in range(400)]
@@ -121,7 +121,7 @@ def test_masks_let_through_what_the_conditions_do(tmp_path: Path) -> None:
 
 
 def c_of(case: Expr) -> str:
-    """The C of one expression."""
+    """The generated C for one expression."""
     random = Random(0)
     made = functions([(case, None)], environment(random))
     text = unit_of(evolve(EMPTY, functions=tuple(made)), ["check_0"])
@@ -129,7 +129,7 @@ def c_of(case: Expr) -> str:
 
 
 def quantified(*asked: Expr) -> str:
-    """The C that asks whether a message satisfies some conditions."""
+    """The generated C that tests whether any message satisfies the conditions."""
     ranged = For("m", Local("messages", type=MESSAGES))
     *first, last = asked
     return c_of(n.Quantifier("any", (ranged, *map(Where, first)), last, type=BOOL))
@@ -147,7 +147,7 @@ IS_POINT = n.Is(M, POINT, type=BOOL)
         (n.Is(M, VOTE, type=BOOL), n.Member(field(M, VOTE, "by"), SOME, type=BOOL)),
     ],
 )
-def test_what_masks_decide_is_not_tested_per_member(asked: tuple[Expr, ...]) -> None:
+def test_masked_conditions_are_not_tested_per_member(asked: tuple[Expr, ...]) -> None:
     """One operation on the whole set selects the members."""
     before, _, loop = quantified(*asked).partition("for (")
     assert ("m_candidates" in before, "if (" in loop) == (True, False)
@@ -160,7 +160,7 @@ def test_what_masks_decide_is_not_tested_per_member(asked: tuple[Expr, ...]) -> 
         (IS_POINT, n.Less(field(M, POINT, "x"), NUMBER, strict=True, type=BOOL)),
     ],
 )
-def test_conditions_without_a_value_for_every_member_are_asked_in_a_loop(asked: tuple[Expr, ...]) -> None:
-    """One is stuck for members of another option, one has no row for numbers that no field has."""
+def test_conditions_that_cannot_be_masked_are_tested_in_the_loop(asked: tuple[Expr, ...]) -> None:
+    """One is undefined for members of another option; the other has no mask for out-of-range numbers."""
     loop = quantified(*asked).partition("for (")[2]
     assert any(".x" in line or "->x" in line for line in loop.splitlines() if "if (" in line)

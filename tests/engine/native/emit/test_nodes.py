@@ -1,4 +1,4 @@
-"""Every node in C gives the value that the interpreter's own tests write down, or escapes."""
+"""The C for every IR node gives the value that the interpreter's tests expect, or escapes."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.engine.native.emit.harness import ESCAPED, compiled, functions, unit_
 
 @pytest.fixture(scope="module")
 def answers(tmp_path_factory: pytest.TempPathFactory) -> list[int]:
-    """What the C of each case says: whether the value was as expected, or that it escaped."""
+    """The result of each case in C: whether the value was the expected one, or ESCAPED."""
     folder: Path = tmp_path_factory.mktemp("nodes")
     cases = [(node, None if expected is STUCK else expected) for node, expected in CASES]
     made = functions(cases, ENVIRONMENT)
@@ -25,8 +25,7 @@ def answers(tmp_path_factory: pytest.TempPathFactory) -> list[int]:
     return [library.check(number) for number in range(len(cases))]
 
 
-def test_every_class_of_node_has_a_row() -> None:
-    """A new node cannot be forgotten."""
+def test_every_node_class_has_a_handler() -> None:
     rows = {*HANDLERS.values, *HANDLERS.builds, *HANDLERS.tails}
     assert rows == set(NODES)
 
@@ -34,6 +33,6 @@ def test_every_class_of_node_has_a_row() -> None:
 @pytest.mark.parametrize(
     "number", range(len(CASES)), ids=[f"{n}-{type(c[0]).__name__}" for n, c in enumerate(CASES)]
 )
-def test_a_node_means_in_c_what_it_means_to_the_interpreter(number: int, answers: list[int]) -> None:
-    """Its value is the expected one, and what is stuck escapes."""
+def test_a_node_evaluates_the_same_in_c_and_in_the_interpreter(number: int, answers: list[int]) -> None:
+    """Where the interpreter gets stuck, C escapes."""
     assert answers[number] == (ESCAPED if CASES[number][1] is STUCK else 1)

@@ -1,4 +1,4 @@
-"""Generated models mean the same in C as to CPython: tests/programs draws them over the whole language."""
+"""Generated code agrees with CPython on random models from tests/programs, which cover the whole language."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ FLAGS = ("-Wno-tautological-compare", "-Wno-unused-but-set-variable")
 
 
 def agrees(seed: int, folder: Path) -> bool:
-    """Compare a model in reached and in random states; False where the front end refuses it."""
+    """Compare C with CPython in reachable and random states. Return False if the front end rejects the model."""
     folder = folder / str(seed)  # a library of the same path would not be loaded again
     folder.mkdir()
     try:
@@ -33,7 +33,6 @@ def agrees(seed: int, folder: Path) -> bool:
 
 
 @pytest.mark.parametrize("block", [0, 1])
-def test_programs_from_seeds_mean_the_same_in_c(block: int, tmp_path: Path) -> None:
-    """A few, the same in every run."""
+def test_seeded_random_models_agree_with_cpython(block: int, tmp_path: Path) -> None:
     compared = [agrees(seed, tmp_path) for seed in range(4 * block, 4 * block + 4)]
     assert compared.count(False) <= 1

@@ -1,4 +1,4 @@
-"""Unions and other operations on sets in C: the interpreter's values, each operand evaluated once."""
+"""Set operations in C give the interpreter's values and evaluate each operand once."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ EMPTY = Program("Sets", (), LEFT, (), (), (), (), (), ())
 
 
 def made(random: Random, kind: FiniteType, number: Expr) -> Expr:
-    """A member of a set that has to do with a number."""
+    """An expression of the given member type, built from a number."""
     if isinstance(kind, IntType):
         return number
     option = random.choice(MADE[kind])
@@ -71,7 +71,7 @@ def made(random: Random, kind: FiniteType, number: Expr) -> Expr:
 
 
 def comprehension(random: Random, kind: SetType, name: str) -> Expr:
-    """All digits of a set, or those below 7, as members; or a set filtered."""
+    """A comprehension over `digits`, optionally filtered."""
     digit = Local(f"d_{name}", type=IntType(0, 9))
     ranged = For(digit.name, Local("digits", type=DIGITS))
     tests = [Where(n.Less(digit, n.Literal(7, type=INT), strict=True, type=BOOL))]
@@ -79,7 +79,7 @@ def comprehension(random: Random, kind: SetType, name: str) -> Expr:
 
 
 def tree(random: Random, kind: SetType, depth: int, name: str = "0") -> Expr:
-    """Operations on sets of a type, some of them on sets of narrower types that are converted."""
+    """A random tree of set operations, in which some operands are coerced from narrower types."""
     choice = random.randint(0, 9)
     if depth and choice < 6:
         operator = random.choice(OPERATORS)
@@ -101,7 +101,7 @@ def tree(random: Random, kind: SetType, depth: int, name: str = "0") -> Expr:
 
 
 def environment(random: Random) -> dict[str, Any]:
-    """A set of each type; together they are fewer than there is room for."""
+    """One set of each type, small enough that their union fits the capacity."""
 
     def of(*classes: type[Any]) -> frozenset[Any]:
         return frozenset(cls(x) for cls in classes for x in random.sample(range(10), random.randint(0, 5)))
@@ -112,8 +112,8 @@ def environment(random: Random) -> dict[str, Any]:
     }  # fmt: skip
 
 
-def test_operations_on_sets_give_what_the_interpreter_gives(tmp_path: Path) -> None:
-    """For sets of bits and in arrays, converted and not, and never by an escape."""
+def test_set_operations_agree_with_the_interpreter(tmp_path: Path) -> None:
+    """Covers bit sets and arrays, with and without coercion. Nothing may escape."""
     random = Random(0)
     cases = [tree(random, random.choice(KINDS), 3) for _ in range(300)]
     for number, names in enumerate([environment(random) for _ in range(3)]):
@@ -127,14 +127,14 @@ def test_operations_on_sets_give_what_the_interpreter_gives(tmp_path: Path) -> N
 
 
 def c_of(case: Expr) -> list[str]:
-    """The lines of C of one expression."""
+    """The lines of generated C for one expression."""
     program = evolve(EMPTY, functions=tuple(functions([(case, None)], environment(Random(0)))))
     text = unit_of(program, ["check_0"])
     return text[text.index(" case_0(") :].partition("\n}")[0].splitlines()
 
 
 def chain(operator: Literal["|", "&", "-", "^"], kind: SetType, terms: int, *, widened: bool) -> Expr:
-    """A chain of as many terms, converted on the way or not."""
+    """A chain of `terms` operands joined by one operator, optionally coerced to a wider type."""
     whole: Expr = Local("digits", type=DIGITS) if kind == DIGITS else comprehension(Random(0), kind, "x")
     for number in range(terms - 1):
         whole = n.SetOperation(operator, whole, comprehension(Random(0), kind, str(number)), type=kind)
@@ -143,9 +143,8 @@ def chain(operator: Literal["|", "&", "-", "^"], kind: SetType, terms: int, *, w
 
 @pytest.mark.parametrize("operator", OPERATORS[3:])
 @pytest.mark.parametrize(("kind", "widened"), [(LEFTS, False), (LEFTS, True), (DIGITS, False), (TWOS, True)])
-def test_c_grows_by_the_same_with_each_operand(
+def test_code_size_is_linear_in_the_number_of_operands(
     operator: Literal["|", "&", "-", "^"], kind: SetType, widened: bool
 ) -> None:
-    """A chain twice as long has twice the lines more."""
     sizes = [len(c_of(chain(operator, kind, terms, widened=widened))) for terms in (3, 6, 9)]
     assert sizes[2] - sizes[1] == sizes[1] - sizes[0]

@@ -1,7 +1,7 @@
-"""Calls the operations of the layout: many types in one small C library, values carried as packed words.
+"""Compiles the layout operations of many types into one C library, and calls them with packed values.
 
-Every type is carried by its roomiest type, the largest with the same C type, so that values beyond
-the declared bounds reach C too.  `escape` ends a call with `Escape`.
+Values are passed as the largest type that has the same C type (`roomiest`), so that values beyond the declared
+bounds reach C too. If the C code escapes, the call raises `Escape`.
 """
 
 from __future__ import annotations
@@ -179,7 +179,7 @@ class Library:
 
 
 def walk(layouts: Layouts, kind: FiniteType) -> str:
-    """The statements that count the members of a collection; -1 if they come in a wrong order, or twice."""
+    """C statements that count the members of a collection, giving -1 if they are out of order or repeated."""
     assert isinstance(kind, SetType | BagType)
     name, scalar = layouts.name(kind.item), layouts.is_scalar(kind.item)
     order = layouts.call("order", kind.item, "before", "item")
@@ -215,7 +215,7 @@ def packed(layouts: Layouts, kind: FiniteType, place: str) -> str:
 
 
 def compiled(text: str, folder: Path, *flags: str) -> ctypes.CDLL:
-    """The C as a loaded library; any warning is an error."""
+    """Compile and load C source, treating warnings as errors."""
     source, library = folder / "layout.c", folder / "layout.so"
     source.write_text(text)
     command = ["cc", "-std=gnu11", "-Wall", "-Wextra", "-Werror", "-O0", *flags]
@@ -227,7 +227,7 @@ def compiled(text: str, folder: Path, *flags: str) -> ctypes.CDLL:
 
 
 def carried(layouts: Layouts, kinds: Sequence[FiniteType]) -> list[FiniteType]:
-    """Those of the types whose roomiest type can be packed."""
+    """The types whose `roomiest` type can be packed."""
     found = []
     for kind in kinds:
         try:

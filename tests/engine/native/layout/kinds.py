@@ -1,4 +1,4 @@
-"""Random finite types for the tests of the layout, the same ones in every run."""
+"""Seeded random finite types for the layout tests."""
 
 from __future__ import annotations
 
@@ -161,7 +161,7 @@ CHOSEN: list[FiniteType] = [
 
 
 def random_kinds(seed: int, count: int) -> list[FiniteType]:
-    """So many different random types."""
+    """Generate `count` distinct random types."""
     maker = Maker(seed)
     found: dict[FiniteType, None] = {}
     while len(found) < count:

@@ -1,4 +1,4 @@
-"""Values at another type, constants in C, and the names and struct sizes that a program gets."""
+"""Type coercions, C literals, and the C names and capacities that the layout chooses."""
 
 from __future__ import annotations
 
@@ -100,22 +100,21 @@ PAIRS: list[tuple[FiniteType, FiniteType]] = [
 
 @pytest.fixture(scope="module")
 def conversions(tmp_path_factory: pytest.TempPathFactory) -> tuple[Library, list[Operation]]:
-    """One library that converts each of the pairs."""
+    """A library with a coercion for each pair of types."""
     layouts = Layouts(types=[kind for pair in PAIRS for kind in pair])
     operations = [Operation("coerce", pair, pair[:1], pair[1]) for pair in PAIRS]
     return Library(layouts, operations, tmp_path_factory.mktemp("conversions")), operations
 
 
-def test_the_pairs_are_coercions_of_the_ir() -> None:
-    """Nothing is tested that the IR would never ask for."""
+def test_every_pair_is_a_valid_ir_coercion() -> None:
     assert [pair for pair in PAIRS if not is_subtype(*pair)] == []
 
 
 @pytest.mark.parametrize("number", range(len(PAIRS)))
-def test_a_value_stays_the_same_at_another_type(
+def test_coercion_preserves_the_value_or_escapes(
     conversions: tuple[Library, list[Operation]], number: int
 ) -> None:
-    """The value comes out as it went in, or C escapes because it has no room for it there."""
+    """C escapes exactly if the value does not fit the target's storage."""
     library, operations = conversions
     operation = operations[number]
     source, target = PAIRS[number]
@@ -140,7 +139,7 @@ def test_a_value_stays_the_same_at_another_type(
 
 
 def bounded(kind: FiniteType) -> FiniteType:
-    """The type with small integers for those without bounds."""
+    """The type with unbounded integers replaced by a small range."""
     match kind:
         case IntType(low=None):
             return IntType(-3, 4)
@@ -162,8 +161,8 @@ def bounded(kind: FiniteType) -> FiniteType:
             return kind
 
 
-def test_constants_are_the_values(tmp_path: Path) -> None:
-    """A literal in C is the value that Python has, also one beyond its bounds."""
+def test_c_literals_equal_the_python_values(tmp_path: Path) -> None:
+    """This includes values beyond the declared bounds."""
     layouts = Layouts(types=[*CHOSEN, *random_kinds(3, 30)])
     kinds = [k for k in carried(layouts, [*CHOSEN, *random_kinds(3, 30)]) if not strategy(k).is_empty]
     examples: list[tuple[FiniteType, Any]] = []
@@ -191,8 +190,8 @@ def test_constants_are_the_values(tmp_path: Path) -> None:
         assert codec.decode(list(out)) == value
 
 
-def test_a_constant_without_room_is_our_fault() -> None:
-    """The room is made for every constant of a program, so one without is an internal error."""
+def test_a_constant_that_exceeds_the_capacity_is_an_internal_error() -> None:
+    """Capacities are chosen to fit every constant of a program."""
     layouts = Layouts(types=[SeqType(NODES, 1)])
     node = NODES.cls(1)
     with pytest.raises(InternalError):
@@ -202,8 +201,8 @@ def test_a_constant_without_room_is_our_fault() -> None:
 # -- representations, names, sizes ----------------------------------------------------------------
 
 
-def test_what_has_one_name_is_held_in_one_way() -> None:
-    """Limits, capacities and the bounds of stored integers make no new C type; universes do."""
+def test_types_with_the_same_representation_share_a_c_name() -> None:
+    """Limits, capacities and integer bounds make no new C type, but a different set universe does."""
     layouts = Layouts(types=[SeqType(SMALL, 2)])
     assert layouts.name(SeqType(SMALL, 2)) == layouts.name(SeqType(IntType(0, 9), None)) == "Seq_Int8"
     assert layouts.name(SeqType(INT, None)) == "Seq_Int64"
@@ -213,8 +212,8 @@ def test_what_has_one_name_is_held_in_one_way() -> None:
     assert layouts.name(UnionType((NoneType(), NODES))) == layouts.name(SOME) == "Node_or_None"
 
 
-def test_there_is_more_room_than_a_limit_says() -> None:
-    """Twice the largest declared limit and a sort more; a fixed number where none is declared."""
+def test_capacities_exceed_the_declared_limits() -> None:
+    """The capacity is twice the largest limit plus a sort's size, or a constant if no limit is declared."""
     layouts = Layouts(types=[SeqType(SMALL, 2), SeqType(SMALL, 5), SetType(INT, 4), BagType(NODES, 9, None)])
     rooms = [
         SeqType(SMALL, 2),
@@ -226,8 +225,8 @@ def test_there_is_more_room_than_a_limit_says() -> None:
     assert [layouts.capacity(kind) for kind in rooms] == [13, 16, 11, 3, 32]
 
 
-def test_the_class_of_storage_leaves_room_beyond_the_bounds() -> None:
-    """An integer may leave its bounds on the way to being refused."""
+def test_integer_storage_has_headroom_beyond_the_bounds() -> None:
+    """An integer must be able to exceed its bounds before the bounds check rejects it."""
     highs = (100, 101, 30_000, 30_001, 2_000_000_000, 2_000_000_001)
     assert [storage_bits(IntType(0, high)) for high in highs] == [8, 16, 16, 32, 32, 64]
     assert storage_bits(INT) == storage_bits(NUMBER) == storage_bits(IntType(0, None)) == 64
@@ -246,8 +245,8 @@ class Clock(Enum):
     REALTIME = 1
 
 
-def test_names_that_mean_something_else_are_changed(tmp_path: Path) -> None:
-    """Keywords, macros of system headers and types of the runtime do not become names of ours."""
+def test_reserved_c_names_are_avoided(tmp_path: Path) -> None:
+    """Generated names must not clash with keywords, macros of system headers or types of the runtime."""
     worker = record("Worker", EnumType(Signal), EnumType(Clock))
     int_record = record("int", BoolType())
     other = record("Same", BoolType())
@@ -263,8 +262,8 @@ def test_names_that_mean_something_else_are_changed(tmp_path: Path) -> None:
     compiled(headers + PRELUDE + layouts.definitions(), tmp_path)
 
 
-def test_a_union_is_called_by_its_options_while_that_is_short() -> None:
-    """Names of operations have two such names in them."""
+def test_a_union_is_named_after_its_options_unless_the_name_is_too_long() -> None:
+    """The name of an operation may contain two such names."""
     first, second, third = (
         RecordType(type(name, (), {}), (("x", IntType(0, 10**6)),))
         for name in ("OneRequest", "OneReply", "OneMoreReply")
@@ -274,8 +273,7 @@ def test_a_union_is_called_by_its_options_while_that_is_short() -> None:
     assert names == ["OneReply_or_OneRequest", "OneMoreReply_or_2_more"]
 
 
-def test_definitions_come_once_and_on_demand() -> None:
-    """Nothing that nobody asked for, and nothing twice."""
+def test_definitions_are_emitted_once_and_on_demand() -> None:
     layouts = Layouts(types=[SetType(PAIR)])
     assert layouts.definitions() == ""
     assert (

@@ -1,4 +1,4 @@
-"""The operations of the layout in C do what Python does, or escape where they cannot."""
+"""The layout operations in C agree with Python, or escape if they cannot compute the result."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Case = tuple[Operation, Model]
 
 @pytest.fixture(scope="module")
 def library(tmp_path_factory: pytest.TempPathFactory) -> tuple[Library, dict[str, list[Case]]]:
-    """One library of all operations on all types, and the same operations in Python, by their names."""
+    """A C library of all operations on all types, and their Python equivalents by name."""
     return built([*CHOSEN, *random_kinds(1, 8)], tmp_path_factory.mktemp("layout"))
 
 
@@ -41,11 +41,11 @@ def built(kinds: list[FiniteType], folder: Path) -> tuple[Library, dict[str, lis
     return Library(layouts, [operation for operation, _ in rows], folder), by_name
 
 
-# -- what Python says -----------------------------------------------------------------------------
+# -- expected results, in Python ------------------------------------------------------------------
 
 
 def cases(layouts: Layouts, kind: FiniteType) -> Iterator[Case]:
-    """Every operation on a type, with what it must give."""
+    """Every operation on a type, paired with its Python equivalent."""
     key = canonical_key(kind)
     yield Operation("equal", (kind,), (kind, kind), BOOL), lambda a, b: a == b
     yield Operation("order", (kind,), (kind, kind), INT), lambda a, b: (key(a) > key(b)) - (key(a) < key(b))
@@ -62,7 +62,7 @@ def cases(layouts: Layouts, kind: FiniteType) -> Iterator[Case]:
 
 
 def guarded(layouts: Layouts, kind: Any, model: Model) -> Model:
-    """The operation, with an escape where the result is too large for C."""
+    """Wrap an operation so that it escapes if the result exceeds the C capacity."""
 
     def run(*values: Any) -> Any:
         result = model(*values)
@@ -116,7 +116,7 @@ def of_sequences(layouts: Layouts, kind: SeqType) -> Iterator[Case]:
 
 
 def at(sequence: Any, index: int) -> Any:
-    """The item; an index outside must escape."""
+    """Index a sequence, escaping if the index is out of range."""
     try:
         return sequence[index]
     except IndexError:
@@ -156,7 +156,7 @@ def of_bags(layouts: Layouts, kind: BagType) -> Iterator[Case]:
 
 
 def attempted(change: Callable[..., Any]) -> Model:
-    """The change of a bag; one that Python refuses, or by a negative number, must escape."""
+    """Wrap a bag update so that it escapes if Python raises or the count is negative."""
 
     def run(bag: Any, item: Any, copies: int) -> Any:
         try:
@@ -196,11 +196,11 @@ def of_integers(layouts: Layouts, kind: IntType) -> Iterator[Case]:
     yield Operation("narrow", (kind,), (INT,), kind), narrow
 
 
-# -- what C says ----------------------------------------------------------------------------------
+# -- comparison with C ----------------------------------------------------------------------------
 
 
 def operand(library: Library, operation: Operation, place: int) -> st.SearchStrategy[Any]:
-    """Values for a parameter: within its type, near its bounds, or anything that C can hold."""
+    """A strategy for an operand: values within its type, near its bounds, or anything that C can hold."""
     kind = operation.operands[place]
     if kind == INT:
         if operation.name == "unrank":
@@ -228,10 +228,8 @@ NAMES = [
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_an_operation_gives_what_python_gives(
-    library: tuple[Library, dict[str, list[Case]]], name: str
-) -> None:
-    """On values of all types, within their bounds and beyond, C computes the same or escapes as it must."""
+def test_an_operation_agrees_with_python(library: tuple[Library, dict[str, list[Case]]], name: str) -> None:
+    """Covers values of all types, within their bounds and beyond."""
     agree(library, name, 120)
 
 
@@ -266,7 +264,7 @@ def agree(library: tuple[Library, dict[str, list[Case]]], name: str, examples: i
 
 
 def related(data: st.DataObject, operation: Operation, values: list[Any]) -> Any:
-    """A second operand that has to do with the first: the same value, or one of its members."""
+    """A second operand related to the first: the same value, or one of its members."""
     first, second = operation.operands[:2]
     if first == second:
         return values[0]
@@ -277,7 +275,7 @@ def related(data: st.DataObject, operation: Operation, values: list[Any]) -> Any
 
 
 def outcome(run: Model, *values: Any) -> Any:
-    """What comes out, or that it escaped."""
+    """The result of a call, or "escaped"."""
     try:
         return run(*values)
     except Escape:
@@ -288,10 +286,9 @@ BRIM = [("add", SetType(LARGE, 3)), ("put", BagType(LARGE, 3, 2)), ("append", Se
 
 
 @pytest.mark.parametrize(("name", "kind"), BRIM)
-def test_a_collection_takes_as_many_as_it_has_room_for(
+def test_a_collection_fills_to_its_capacity_and_then_escapes(
     library: tuple[Library, dict[str, list[Case]]], name: str, kind: Any
 ) -> None:
-    """One after the other goes in until there is no room; the next one escapes."""
     operation, model = next(row for row in library[1][name] if row[0].kinds == (kind,))
     room = library[0].layouts.capacity(kind)
     held, copies = {"add": frozenset(), "put": Bag(), "append": ()}[name], [1] if name == "put" else []
@@ -304,8 +301,8 @@ def test_a_collection_takes_as_many_as_it_has_room_for(
     assert len(held) == room
 
 
-def test_every_operation_is_tried(library: tuple[Library, dict[str, list[Case]]]) -> None:
-    """No operation is left out of these tests but those of bounds and packing, which have their own."""
+def test_every_operation_is_tested(library: tuple[Library, dict[str, list[Case]]]) -> None:
+    """Bounds checks and packing are excluded, because they have their own tests."""
     elsewhere = {"bound", "limit", "code", "pack", "decode", "unpack"}
     operations = {operation for operation, _ in OPERATIONS} - elsewhere
     assert set(library[1]) == operations == set(NAMES)

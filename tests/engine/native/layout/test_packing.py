@@ -1,4 +1,4 @@
-"""Packed states: the same bits in C and in Python, and the first bound that a state leaves."""
+"""C and Python pack a state into the same bits, and report the same first exceeded bound."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ class Packing:
 
 
 def near(layouts: Layouts, kind: FiniteType) -> FiniteType:
-    """The type, with bounds that are a little wider, of the same C type."""
+    """The type with slightly wider bounds but the same C type."""
     match kind:
         case IntType(low=int(low), high=int(high)):
             return IntType(max(low - 1, -(2**63)), min(high + 1, 2**63 - 1))
@@ -125,20 +125,19 @@ EDGES = [
 
 @pytest.fixture(scope="module")
 def packing(tmp_path_factory: pytest.TempPathFactory) -> Packing:
-    """Records of one field for each type by hand, and random ones."""
+    """A packing library for the edge cases, and for one-field records around chosen and random types."""
     kinds = [record(f"Around{n}", kind) for n, kind in enumerate([*CHOSEN, *random_kinds(2, 40)])]
     return Packing([*EDGES, *kinds], tmp_path_factory.mktemp("packing"))
 
 
 def drawn(data: st.DataObject, packing: Packing, *, beyond: bool) -> tuple[RecordType, Any]:
-    """One of the types, and a value of it, or of the type with wider bounds."""
+    """Draw a type and a value of it. With `beyond`, the value may slightly exceed the bounds."""
     kind = data.draw(st.sampled_from(packing.kinds))
     values = strategy(packing.near[kind] if beyond else kind)
     return kind, None if values.is_empty else data.draw(values)
 
 
-def test_words_are_those_of_python_and_come_back(packing: Packing) -> None:
-    """What Python encodes, Python decodes; what C unpacks and packs again is the same bits."""
+def test_packing_round_trips_in_python_and_in_c(packing: Packing) -> None:
 
     @QUICK
     @given(st.data())
@@ -155,8 +154,8 @@ def test_words_are_those_of_python_and_come_back(packing: Packing) -> None:
     check()
 
 
-def test_the_first_bound_that_is_left_is_that_of_the_reference_engine(packing: Packing) -> None:
-    """Values a little outside get the bound, by path and text, that `FiniteType.fault` finds first."""
+def test_the_first_exceeded_bound_matches_the_reference_engine(packing: Packing) -> None:
+    """C reports the path and text of the bound that `FiniteType.fault` finds first."""
 
     @QUICK
     @given(st.data())
@@ -194,16 +193,15 @@ BEYOND: list[tuple[str, tuple[Any, ...], str | None]] = [
 
 
 @pytest.mark.parametrize(("name", "fields", "expected"), BEYOND)
-def test_each_kind_of_bound(
+def test_bounds_are_checked_in_order(
     packing: Packing, name: str, fields: tuple[Any, ...], expected: str | None
 ) -> None:
-    """Members come before sizes, sizes before copies, and fields in their order."""
+    """Members are checked before sizes, sizes before copies, and fields in declaration order."""
     kind = next(kind for kind in EDGES if kind.cls.__name__ == name)
     assert packing.bound(kind, kind.cls(*fields)) == expected
 
 
-def test_every_edge_is_carried(packing: Packing) -> None:
-    """The types of these tests are not left out for being too large."""
+def test_no_edge_case_is_skipped_as_too_large(packing: Packing) -> None:
     assert [kind for kind in EDGES if kind not in packing.kinds] == []
     assert len(packing.kinds) > 70
 
@@ -219,7 +217,7 @@ SPECS = [
 
 
 @pytest.mark.parametrize(("model", "bits"), SPECS, ids=lambda value: type(value).__name__)
-def test_the_states_of_the_specs(model: Model[Any], bits: int, tmp_path: Path) -> None:
+def test_spec_states_round_trip_through_c(model: Model[Any], bits: int, tmp_path: Path) -> None:
     """`state_pack` and `state_unpack` compile without a warning, and agree with Python."""
     kind = declare(model).state
     layouts = Layouts(types=[kind])
@@ -247,7 +245,7 @@ def test_the_states_of_the_specs(model: Model[Any], bits: int, tmp_path: Path) -
 
 
 def test_bounds_with_one_text_have_one_number(tmp_path: Path) -> None:
-    """The reference engine counts by text, so two places with the same text are one bound."""
+    """The reference engine counts bounds by their text, so two fields with the same text are one bound."""
     kind = record("State", TupleType((IntType(0, 2), IntType(0, 2))), IntType(0, 5))
     layouts = Layouts(types=[kind])
     layouts.names.claim(("type", layouts.shape(kind)), "State")
@@ -274,7 +272,7 @@ def test_bounds_with_one_text_have_one_number(tmp_path: Path) -> None:
     ],
 )
 def test_a_type_that_is_too_large_is_refused(kind: FiniteType, what: str) -> None:
-    """The message says which type, why, and what to declare."""
+    """The message names the type and the reason."""
     with pytest.raises(SpecError) as caught:
         Layouts(types=[kind]).widths.of(kind)
     assert caught.value.problem.code == "native/too-large"
@@ -283,15 +281,15 @@ def test_a_type_that_is_too_large_is_refused(kind: FiniteType, what: str) -> Non
 
 
 def test_a_large_universe_without_a_capacity_is_a_bit_set_in_a_state() -> None:
-    """A set that may hold everything takes a bit for each; elsewhere in the program it is the same."""
+    """A set without a capacity takes one bit per possible member, and so do other sets over that universe."""
     kind = SetType(IntType(0, 999))
     assert Layouts(types=[kind]).widths.of(kind) == 1000
     assert Layouts(types=[kind]).representation(SetType(IntType(0, 999), 3)) == "words"
     assert Layouts(types=[SetType(IntType(0, 999), 3)]).representation(kind) == "array"
 
 
-def test_the_smaller_form_of_a_set_is_taken() -> None:
-    """A capacity makes a list of ranks of a set where that is smaller than a bit for each."""
+def test_a_set_uses_the_smaller_of_two_encodings() -> None:
+    """A set with a capacity is packed as a list of ranks if that is smaller than a bit set."""
     widths = {
         capacity: Layouts(types=[kind]).widths.of(kind)
         for capacity in (None, 2, 40)

@@ -1,4 +1,4 @@
-"""How much room C gives to collections that must be empty: none where nothing is added, enough where something is."""
+"""A collection that is declared empty gets storage in C only if some action adds to it."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from specs.consensus.raft import Raft
 
 
 @pytest.mark.parametrize(("fifo", "has_room"), [(False, False), (True, True)])
-def test_links_take_no_room_where_messages_have_no_order(fifo: bool, has_room: bool) -> None:
-    """There is one for each two nodes, and every step copies them."""
+def test_links_have_no_capacity_without_fifo(fifo: bool, has_room: bool) -> None:
+    """There is a link for each pair of nodes, and every step copies them."""
     program = reorder_choices(optimise(compile_model(declare(Raft(fifo=fifo)))))
     links = dict(program.state.fields)["links"]
     assert isinstance(links, MapType)
@@ -56,8 +56,8 @@ class Queues(Model[Queue]):
         return s.items == ()
 
 
-def test_a_step_that_adds_to_what_must_be_empty_is_a_bound_that_was_reached() -> None:
-    """On both engines, and in generated code: it has room to see that."""
+def test_adding_to_a_collection_declared_empty_reaches_a_bound() -> None:
+    """Generated code needs spare capacity to detect this."""
     python, native = (check(Queues(), engine=engine) for engine in ("python", "native"))
     assert python.states == native.states
     assert python.bounds_reached == native.bounds_reached != ()

@@ -1,4 +1,4 @@
-"""A checkpoint that is written while its search goes on counts only when all that it names is on the disk."""
+"""A checkpoint that is written in the background takes effect only when all its files are synced to disk."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     made.files.close()
 
 
-def test_the_search_goes_on_and_the_checkpoint_is_of_its_beginning(disk: SlowDisk) -> None:
+def test_the_search_continues_while_a_snapshot_is_written(disk: SlowDisk) -> None:
     disk.saved.depth = 3
     assert (disk.writer.is_busy, disk.seen) == (True, (1, True))
     disk.ready.set()
@@ -60,7 +60,7 @@ def test_the_search_goes_on_and_the_checkpoint_is_of_its_beginning(disk: SlowDis
     assert not disk.writer.finish()
 
 
-def test_after_a_failure_the_earlier_checkpoint_is_whole(disk: SlowDisk) -> None:
+def test_a_failed_write_leaves_the_previous_checkpoint_intact(disk: SlowDisk) -> None:
     disk.full = True
     disk.ready.set()
     with pytest.raises(OSError, match="No space"):

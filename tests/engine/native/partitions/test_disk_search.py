@@ -1,4 +1,4 @@
-"""A search on disk finds what a search in memory finds, however it is divided, cut off and resumed."""
+"""A search on disk gives the in-memory result, however it is partitioned, interrupted and resumed."""
 
 from __future__ import annotations
 
@@ -46,7 +46,10 @@ def native(model: Model[Any], **options: Any) -> Result:
 
 
 def told(result: Result) -> tuple[object, ...]:
-    """What must not depend on where the states lie.  Which action is the first to reach a state depends on the threads."""
+    """The parts of a result that must not depend on where states are stored.
+
+    Which action reaches a state first is left out, because it depends on thread scheduling.
+    """
     properties = [
         (prop.name, prop.verdict, prop.holds, prop.trace and prop.trace.steps) for prop in result.properties
     ]
@@ -55,7 +58,7 @@ def told(result: Result) -> tuple[object, ...]:
 
 
 def in_turns(parts: int) -> Callable[[PassScheduler, Any], bool]:
-    """Let no more than so many parts be in memory together."""
+    """A replacement for `PassScheduler._fits` that allows at most `parts` partitions in memory at once."""
     return lambda self, group: len(group) <= parts
 
 
@@ -64,7 +67,7 @@ def in_turns(parts: int) -> Callable[[PassScheduler, Any], bool]:
 def test_the_result_is_that_of_a_search_in_memory(
     name: str, parts: int, symmetry: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """In one turn, and cut off after three levels to go on in many."""
+    """Checked for a single pass, and for a search that stops after three levels and resumes in many passes."""
     expected = told(native(MODELS[name], symmetry=symmetry))
     folder = tmp_path / "states"
     assert told(native(MODELS[name], symmetry=symmetry, disk=DiskOptions(folder, parts=parts))) == expected
@@ -79,10 +82,10 @@ def test_the_result_is_that_of_a_search_in_memory(
 
 @pytest.mark.parametrize("name", UNUSUAL)
 @pytest.mark.parametrize("options", [{}, {"keep_going": True}, {"compact_bits": 48}])
-def test_what_native_code_does_not_do_every_day(
+def test_escapes_boundaries_and_fingerprints_work_on_disk(
     name: str, options: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Escapes, boundaries, fingerprints: in one turn, and in many."""
+    """Checked for a single pass and for many."""
     expected = told(native(UNUSUAL[name], **options))
     assert told(native(UNUSUAL[name], disk=DiskOptions(tmp_path / "states", parts=3), **options)) == expected
     folder = tmp_path / "again"
@@ -92,8 +95,10 @@ def test_what_native_code_does_not_do_every_day(
     assert told(native(UNUSUAL[name], disk=DiskOptions(folder, resume=True), **options)) == expected
 
 
-def test_questions_within_a_batch_lose_no_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The runtime pauses after some thousand questions, and goes on with the same batch."""
+def test_pausing_for_escapes_within_a_batch_loses_no_state(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The runtime pauses after a few thousand requests to CPython, and then continues the same batch."""
     folder = tmp_path / "states"
     native(Board(), deadlock=False, max_depth=1, disk=DiskOptions(folder, parts=2))
     monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
@@ -105,7 +110,7 @@ def test_questions_within_a_batch_lose_no_state(tmp_path: Path, monkeypatch: pyt
 def test_temporal_properties_need_all_states_in_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also those of a search that others have begun; where they do not fit, nothing is said."""
+    """They are checked in a resumed search too. If the states do not fit, the verdict is unknown."""
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
     expected = check(model, engine="native")
     check(model, engine="native", max_depth=5, disk=DiskOptions(folder))
@@ -122,7 +127,7 @@ def test_temporal_properties_need_all_states_in_memory(
 
 
 def test_the_same_budget_ends_a_resumed_search_at_once(tmp_path: Path) -> None:
-    """With a larger one it goes on, and with none to the end."""
+    """A larger budget lets it continue, and without a budget it finishes."""
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
     native(model, symmetry=False, max_depth=4, disk=DiskOptions(folder, parts=3))
     for depth in (4, 3, 4, 6):
@@ -137,7 +142,7 @@ def test_the_same_budget_ends_a_resumed_search_at_once(tmp_path: Path) -> None:
 def test_a_search_with_too_little_memory_can_be_resumed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also where not even one part can be loaded."""
+    """This holds even if not a single partition can be loaded."""
     model, folder = TwoPhaseCommit(rms=7), tmp_path / "states"
     small = pytest.MonkeyPatch()
     small.setattr(Meter, "memory_left", lambda self: 1_500_000)
@@ -152,15 +157,15 @@ def test_a_search_with_too_little_memory_can_be_resumed(
 
 
 def test_only_files_of_the_search_are_removed(tmp_path: Path) -> None:
-    """A folder that was there stays, with what others have put there."""
+    """An existing folder is kept, along with the user's files in it."""
     own = tmp_path / "states-of-the-union.txt"
     own.write_text("mine", encoding="utf-8")
     assert native(TwoPhaseCommit(rms=3), disk=tmp_path).holds
     assert [path.name for path in tmp_path.iterdir()] == [own.name]
 
 
-def test_a_search_that_was_kept_has_the_same_result_again(tmp_path: Path) -> None:
-    """One that holds, and one that is violated."""
+def test_resuming_a_kept_search_gives_the_same_result(tmp_path: Path) -> None:
+    """Checked for a correct spec and for one with a violation."""
     for number, model in enumerate((TwoPhaseCommit(rms=4), TwoPhaseCommitDecidesEarly(rms=5))):
         folder = tmp_path / str(number)
         first = native(model, symmetry=False, disk=DiskOptions(folder, keep=True))
@@ -168,16 +173,15 @@ def test_a_search_that_was_kept_has_the_same_result_again(tmp_path: Path) -> Non
         assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == told(first)
 
 
-def test_what_is_kept_stays_when_it_is_asked_again(tmp_path: Path) -> None:
-    """Whoever resumes a finished search wants to see its result, and need not say again that it is kept."""
+def test_a_kept_search_stays_kept_when_resumed(tmp_path: Path) -> None:
+    """The user does not have to pass `keep` again."""
     model, folder = TwoPhaseCommit(rms=3), tmp_path / "states"
     native(model, disk=DiskOptions(folder, keep=True))
     assert native(model, disk=DiskOptions(folder, resume=True)).holds
     assert native(model, disk=DiskOptions(folder, resume=True)).holds
 
 
-def test_what_ended_before_it_was_saved_is_no_search(tmp_path: Path) -> None:
-    """Its files are in nobody's way."""
+def test_leftover_files_without_a_checkpoint_are_ignored(tmp_path: Path) -> None:
     for name in (partition_files.LOCK, "states-000", "parcel-1-000"):
         (tmp_path / name).write_bytes(b"12345678")
     model = TwoPhaseCommit(rms=3)
@@ -191,7 +195,7 @@ def test_a_folder_that_cannot_be_written_is_refused(tmp_path: Path) -> None:
     assert caught.value.problem.code == "disk/folder"
 
 
-def test_others_do_not_resume_what_runs(tmp_path: Path) -> None:
+def test_a_running_search_cannot_be_resumed(tmp_path: Path) -> None:
     folder = saved(tmp_path / "states")
     with partition_files.lock_folder(folder), pytest.raises(CallError, match="another search is running"):
         native(TwoPhaseCommit(rms=5), symmetry=False, disk=DiskOptions(folder, resume=True))
@@ -202,10 +206,10 @@ class Crash(BaseException):
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_a_search_that_is_killed_anywhere_goes_on(
+def test_a_search_killed_at_any_write_can_be_resumed(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Before and after each kind of write, at random; only what the last checkpoint counts is believed."""
+    """Crashes are injected at random before and after writes. Only data covered by the last checkpoint is trusted."""
     model, folder, draw = TwoPhaseCommit(rms=5), tmp_path / "states", random.Random(seed)
     expected = told(native(model, symmetry=False))
     monkeypatch.setattr(scheduler, "SAVE_EVERY_S", 0.0)
@@ -242,10 +246,10 @@ def test_a_search_that_is_killed_anywhere_goes_on(
     assert told(found) == expected
 
 
-def test_no_checkpoint_follows_one_that_the_disk_has_refused(
+def test_no_checkpoint_is_written_after_a_failed_sync(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The end of the search overtakes that checkpoint, and the files are to be kept."""
+    """The search ends while that checkpoint is being written, and `keep` is set."""
     model, folder, ended = TwoPhaseCommit(rms=5), tmp_path / "states", PassScheduler._finish_pass
     native(model, symmetry=False, max_depth=3, disk=DiskOptions(folder, parts=5))
     before, errors = checkpoint.read(folder), [OSError(errno.EIO, "Input/output error")]
@@ -269,14 +273,14 @@ def test_no_checkpoint_follows_one_that_the_disk_has_refused(
 
 
 def saved(folder: Path) -> Path:
-    """A search that was set aside in the midst of its levels, with spill files that wait."""
+    """Save a search that is suspended midway, with pending spill files."""
     found = native(TwoPhaseCommit(rms=5), symmetry=False, max_depth=6, disk=DiskOptions(folder, parts=3))
     assert found.stopped
     return folder
 
 
-def test_what_is_damaged_is_noticed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A file that was cut off, and one with another byte: there is an error, and never a result."""
+def test_damaged_files_are_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A truncated file or a changed byte gives an error, never a result."""
     monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
     whole = saved(tmp_path / "whole")
     draw = random.Random(0)
@@ -297,8 +301,8 @@ def test_what_is_damaged_is_noticed(tmp_path: Path, monkeypatch: pytest.MonkeyPa
             shutil.rmtree(folder)
 
 
-def test_another_search_is_refused(tmp_path: Path) -> None:
-    """Another spec, another constant; and a folder that has a search is not begun with."""
+def test_a_folder_that_holds_a_different_search_is_refused(tmp_path: Path) -> None:
+    """Covers resuming with another spec or constant, and starting a new search in an occupied folder."""
     folder = saved(tmp_path / "states")
     with pytest.raises(CallError, match="another version"):
         native(TwoPhaseCommit(rms=4), symmetry=False, disk=DiskOptions(folder, resume=True))
@@ -309,7 +313,7 @@ def test_another_search_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_disk_that_is_full_at_the_first_write_leaves_a_search_to_resume(tmp_path: Path) -> None:
-    """The report says how far the saved search has come, and which option allows more."""
+    """The report says how far the saved search got, and which option raises the limit."""
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
     limited = native(model, symmetry=False, max_depth=12, disk=DiskOptions(folder, limit_bytes=30_000))
     remarks = dict(outlook(limited))
@@ -320,7 +324,6 @@ def test_a_disk_that_is_full_at_the_first_write_leaves_a_search_to_resume(tmp_pa
 
 
 def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
-    """A limit for the folder, and a file that cannot be written."""
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
     expected = told(native(model, symmetry=False))
     first = native(model, symmetry=False, max_depth=8, disk=DiskOptions(folder, parts=4))
@@ -336,10 +339,10 @@ def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "model", [TwoPhaseCommit(rms=5), Paxos(max_ballot=1), Detour()], ids=["one word", "paxos", "escapes"]
 )
-def test_a_filter_leaves_states_on_the_disk_and_changes_no_result(
+def test_a_spill_filter_skips_loading_states_without_changing_the_result(
     model: Model[Any], records_per_word: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """At every level, read in many pieces; also a filter so small that nearly everything passes."""
+    """The filter runs at every level and reads in small chunks. One case is so small that nearly everything passes."""
     folder, left_out, load = tmp_path / "states", [], LoadedPartitions.load
 
     def counting(self: LoadedPartitions, *given: Any, **options: Any) -> bool:
@@ -358,7 +361,7 @@ def test_a_filter_leaves_states_on_the_disk_and_changes_no_result(
     assert sum(left_out) > 0
 
 
-def test_a_spill_goes_when_its_part_has_taken_it_in(tmp_path: Path) -> None:
+def test_a_spill_file_is_removed_once_its_partition_has_merged_it(tmp_path: Path) -> None:
     """The spill files of a wide level are larger than all states."""
     names = ["parcel-6-001", "parcel-7-000", "parcel-7-001", "parcel-8-000", "parcel-post", "states-000"]
     for name in names:
@@ -368,7 +371,7 @@ def test_a_spill_goes_when_its_part_has_taken_it_in(tmp_path: Path) -> None:
 
 
 def test_old_spills_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The states take 0.4 MB, and the spill files of all levels more than the budget.  By the clock no checkpoint is ever due."""
+    """The states take 0.4 MB, but the spill files of all levels exceed the budget. No timed checkpoint is due."""
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
     native(model, symmetry=False, max_depth=2, disk=DiskOptions(folder, parts=16))
     monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
@@ -377,7 +380,7 @@ def test_old_spills_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest
     assert told(found) == told(native(model, symmetry=False))
 
 
-def test_a_search_that_could_not_write_says_whose_counts_it_has(tmp_path: Path) -> None:
+def test_a_search_that_runs_out_of_disk_reports_the_counts_of_its_last_checkpoint(tmp_path: Path) -> None:
     """The budget has room for the first checkpoint, and not for the states up to the depth at which the search ends."""
     found = native(
         TwoPhaseCommit(rms=6),
@@ -391,10 +394,10 @@ def test_a_search_that_could_not_write_says_whose_counts_it_has(tmp_path: Path) 
     )
 
 
-def test_a_search_that_has_lost_a_part_of_its_tally_gives_no_verdict(
+def test_a_search_that_lost_a_partitions_tally_gives_no_verdict(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The part may have held a violation."""
+    """The lost tally may have held a violation."""
     monkeypatch.setattr(PassScheduler, "_give", lambda turns: None)
     with pytest.raises(InternalError, match="has stored 8,832 states, but its tally has 8,831"):
         native(MODELS["two-phase commit"], symmetry=False, disk=tmp_path / "states")

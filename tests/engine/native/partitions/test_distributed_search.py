@@ -1,4 +1,4 @@
-"""Several workers find what one search finds, whatever their number."""
+"""A distributed search gives the single-process result for any number of workers."""
 
 from __future__ import annotations
 
@@ -31,20 +31,20 @@ def test_the_result_is_that_of_one_search(name: str, workers: int, symmetry: boo
 
 
 @pytest.mark.parametrize("name", UNUSUAL)
-def test_what_native_code_does_not_do_every_day(name: str) -> None:
-    """The leader answers for CPython."""
+def test_escapes_and_boundaries_work_in_a_distributed_search(name: str) -> None:
+    """The coordinator runs CPython for the workers."""
     assert told(native(UNUSUAL[name], ray=RayOptions("local", 3))) == told(native(UNUSUAL[name]))
 
 
-def test_a_worker_that_asks_within_a_batch_loses_no_state() -> None:
-    """The runtime pauses after some thousand questions, and goes on with the same batch."""
+def test_a_worker_that_pauses_for_escapes_within_a_batch_loses_no_state() -> None:
+    """The runtime pauses after a few thousand requests to CPython, and then continues the same batch."""
     found = native(Board(), deadlock=False, ray=RayOptions("local", 2))
     assert found.states is not None
     assert found.states.distinct == 110 * 110
 
 
-def test_a_budget_that_ends_a_search_leaves_what_was_reached(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Workers stop first, and are then asked for the behaviour."""
+def test_witnesses_survive_when_the_budget_runs_out(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The workers stop first, and the trace is then rebuilt from them."""
     expansions = iter(range(100))
 
     def call(self: LocalPool, method: str, arguments: Any, **options: Any) -> Any:
@@ -63,7 +63,7 @@ def test_a_budget_that_ends_a_search_leaves_what_was_reached(monkeypatch: pytest
     )
 
 
-def test_one_process_goes_on_where_several_stopped_and_the_reverse(tmp_path: Path) -> None:
+def test_checkpoints_move_between_distributed_and_single_process_searches(tmp_path: Path) -> None:
     model, folder = MODELS["two-phase commit"], tmp_path / "states"
     several = RayOptions("local", 3)
     assert native(model, symmetry=False, max_depth=5, ray=several, disk=DiskOptions(folder, parts=7)).stopped

@@ -1,4 +1,4 @@
-"""The progress of a divided search is about the whole search, and not about the parts that are in memory."""
+"""A partitioned search reports the progress of the whole search, not just of the partitions in memory."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ def _always_due(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Meter, "due", lambda self: True)
 
 
-def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is asked before and after each load, spill file and expansion."""
+def test_progress_on_disk_is_monotonic(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Progress is sampled before and after each load, spill file and expansion."""
     folder, seen, until_aside = tmp_path / "states", list[Progress](), DiskSearch._run_until_suspended
 
     def looking(self: DiskSearch) -> object:
@@ -50,7 +50,7 @@ def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.Mo
     assert {0, 0.25, 0.5, 0.75, 1} <= {one.level_done for one in seen if one.depth == 8}
 
 
-def test_workers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_workers_report_level_completion_and_growth(monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[Progress] = []
 
     def start(job, look):
@@ -69,5 +69,5 @@ def test_workers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.
     assert any(one.detail.startswith("levels grow by") for one in seen)
 
 
-def test_the_rate_of_a_resumed_search_is_that_of_this_process() -> None:
+def test_the_rate_of_a_resumed_search_excludes_earlier_work() -> None:
     assert "   50 generated/s" in describe(Progress(10, 1100, 3, 5, 2.0, 0, generated_before=1000))

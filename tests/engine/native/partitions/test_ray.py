@@ -1,4 +1,7 @@
-"""Workers as actors of Ray, in a network that has nothing but loopback: Ray looks for its address by way of a public one."""
+"""Workers as Ray actors.
+
+The tests run in a loopback-only network, because Ray finds its own address by connecting to a public one.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +53,7 @@ def run(*command: str) -> subprocess.CompletedProcess[str]:
 
 
 def test_two_workers_find_what_one_process_finds() -> None:
-    """The command, with a violation and its trace."""
+    """Runs the command on a spec with a violation, and compares the traces too."""
     command = (
         "-m",
         "checker",
@@ -71,23 +74,23 @@ def test_two_workers_find_what_one_process_finds() -> None:
 
 
 def test_an_address_where_nothing_listens_is_refused_at_once() -> None:
-    """Ray would try for minutes."""
+    """Ray itself would retry for minutes."""
     found = run("-m", "checker", "check", "mutex", "--ray", "127.0.0.1:9")
     assert (found.returncode, "no Ray cluster was found at 127.0.0.1:9" in found.stderr) == (2, True), (
         found.stderr
     )
 
 
-def test_runs_are_distributed() -> None:
-    """Each mutant on a processor of the cluster, with the same outcome."""
+def test_mutants_are_distributed() -> None:
+    """The results equal those of a local run."""
     command = ("-m", "checker", "mutate", "mutex", "--format", "json")
     several, one = run(*command, "--ray", "local"), run(*command)
     assert several.returncode == one.returncode, several.stderr
     assert json.loads(several.stdout)["mutants"] == json.loads(one.stdout)["mutants"]
 
 
-def test_behaviours_and_assumptions_are_distributed() -> None:
-    """With the result of one process."""
+def test_simulation_and_assumptions_are_distributed() -> None:
+    """The results equal those of a local run."""
     for command in (
         ("simulate", "two-phase-commit-decides-early", "--behaviours", "1000", "--engine", "native"),
         ("assumptions", "two-phase-commit"),
@@ -102,12 +105,12 @@ def test_behaviours_and_assumptions_are_distributed() -> None:
 
 
 def test_a_worker_that_dies_is_replaced(tmp_path: Path) -> None:
-    """Where the states are on disk, the search goes on from its last checkpoint."""
+    """With states on disk, the search continues from its last checkpoint."""
     found = run("-c", KILLING, str(tmp_path / "states"))
     assert found.stdout.split() == ["8832", "58146", "17", "None", "killed"], found.stderr
 
 
 def test_without_a_disk_the_lost_machine_is_named() -> None:
-    """There is never a verdict from fewer parts."""
+    """The remaining partitions must not produce a verdict."""
     found = run("-c", KILLING)
     assert f"the machine {os.uname().nodename} was lost" in found.stdout, found.stderr

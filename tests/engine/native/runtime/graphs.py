@@ -1,4 +1,4 @@
-"""Random graphs as models, and a dumb search over them that says what must come out."""
+"""Random graphs as models, and a naive search over them that serves as the oracle."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ONLY_SELF_LOOPS = (DEADLOCK, 1)
 
 
 def packed(node: int, width: int) -> Words:
-    """How models/graph.c packs a node."""
+    """Pack a node as models/graph.c does."""
     if width == 3:
         return node >> 3, ~node & MASK, node * 0x9E3779B97F4A7C15 & MASK
     return (~node & MASK if width == 64 else node,)
@@ -60,7 +60,7 @@ class Graph:
 
 
 def random_graph(seed: int, nodes: int, *, violations: bool = True, escapes: bool = False) -> Graph:
-    """A graph in which everything occurs now and then."""
+    """A random graph that exercises every feature of the runtime."""
     random = Random(seed)
 
     def target() -> int:
@@ -176,7 +176,7 @@ class Expected:
 
 
 def answer_all(search: Search, graph: Graph, width: int) -> int:
-    """Do the host's part until the search has finished; how often that was needed."""
+    """Act as the host until the search finishes, and return how many times it paused."""
     nodes = {packed(node, width): node for node in range(len(graph.edges))}
     times = 0
     while search.wait() == 2:

@@ -1,4 +1,4 @@
-"""Compiles a model written by hand in C with the runtime, loads it, and runs searches over it."""
+"""Compiles a handwritten C model with the runtime, loads it, and runs searches over it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The C runtime against a dumb search over random graphs: counts, bounds, witnesses, traces, escapes."""
+"""The C runtime agrees with a naive search on random graphs: counts, bounds, witnesses, traces and escapes."""
 
 from __future__ import annotations
 
@@ -54,10 +54,10 @@ def models(tmp_path_factory: pytest.TempPathFactory) -> Mapping[int, Model]:
 @pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("keep_going", [0, 1])
 @pytest.mark.parametrize("seed", range(6))
-def test_agrees_with_a_dumb_search(
+def test_agrees_with_a_naive_search(
     models: Mapping[int, Model], width: int, keep_going: int, seed: int
 ) -> None:
-    """Counts, bounds, states and witnesses are those of a search in twenty lines, for any workers."""
+    """Counts, bounds, states and witnesses match for any number of workers."""
     graph = random_graph(seed, 400, violations=seed % 2 == 0)
     graph.load(models[width])
     expected = Expected(graph, width, bool(keep_going)).run().outcome()
@@ -68,7 +68,7 @@ def test_agrees_with_a_dumb_search(
 
 @pytest.mark.parametrize("width", WIDTHS)
 def test_agrees_on_a_larger_graph_that_makes_workers_race(models: Mapping[int, Model], width: int) -> None:
-    """Twelve runs by four workers over the same graph, from the smallest table on, are all the same."""
+    """Twelve runs with four workers, each starting from the smallest table, give the same result."""
     graph = random_graph(99, 12_000, violations=False)
     graph.load(models[width])
     expected = Expected(graph, width).run().outcome()
@@ -78,8 +78,8 @@ def test_agrees_on_a_larger_graph_that_makes_workers_race(models: Mapping[int, M
 
 @pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("workers", [1, 3])
-def test_traces_are_shortest_behaviours(models: Mapping[int, Model], width: int, workers: int) -> None:
-    """The trace of a state starts in an initial state, follows edges, and is as long as its level."""
+def test_traces_are_shortest_paths(models: Mapping[int, Model], width: int, workers: int) -> None:
+    """A trace starts in an initial state, follows edges, and has as many states as the target's depth."""
     graph = random_graph(5, 300, violations=False)
     graph.load(models[width])
     search = models[width].run(workers=workers, keep_going=1)
@@ -95,8 +95,8 @@ def test_traces_are_shortest_behaviours(models: Mapping[int, Model], width: int,
         assert search.trace(packed(node, width), depth - 1) == -4
 
 
-def test_a_trace_is_given_up_when_its_time_is_over(models: Mapping[int, Model]) -> None:
-    """A code of its own says so; a limit that is not reached changes nothing."""
+def test_trace_reconstruction_times_out(models: Mapping[int, Model]) -> None:
+    """A timeout has its own error code, and a limit that is not reached has no effect."""
     length = 100_000
     edges: list[list[list[int]]] = [[[node + 1], [], []] for node in range(length - 1)]
     graph = Graph([*edges, [[], [], []]], [INITIAL, *[0] * (length - 1)])
@@ -107,7 +107,7 @@ def test_a_trace_is_given_up_when_its_time_is_over(models: Mapping[int, Model]) 
 
 
 def test_a_state_beyond_the_boundary_has_a_trace(models: Mapping[int, Model]) -> None:
-    """A violating state that is not stored still has a behaviour that leads to it."""
+    """A violating state has a trace even though it is not stored."""
     graph = Graph([[[1], [], []], [[2], [], []], [[], [], []]], [INITIAL, 0, OUTSIDE | BAD])
     graph.load(models[1])
     for order in (0, 1):
@@ -119,10 +119,10 @@ def test_a_state_beyond_the_boundary_has_a_trace(models: Mapping[int, Model]) ->
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("width", WIDTHS)
 def test_the_host_answers_escapes(models: Mapping[int, Model], width: int, seed: int) -> None:
-    """With half of the work left to the host the outcome is that of a search that needs none."""
+    """The outcome is the same as that of a search without escapes."""
     graph = random_graph(seed, 300, escapes=True)
     graph.load(models[width])
-    # A boundary that escapes asks the host about the action; what leads there is then offered.
+    # If the boundary escapes, the host runs the action and offers its successors.
     expected = Expected(graph, width).run().outcome()
     for workers in (1, 2, 4):
         search = models[width].search(workers=workers, keep_going=1, table_slots=8)
@@ -133,7 +133,7 @@ def test_the_host_answers_escapes(models: Mapping[int, Model], width: int, seed:
 
 @pytest.mark.parametrize("order", [0, 1])
 def test_traces_go_through_escapes(models: Mapping[int, Model], order: int) -> None:
-    """A successor that only the host could find is a step of the trace all the same."""
+    """A trace can include a successor that only the host could compute."""
     graph = Graph([[[1], [], []], [[2], [], []], [[], [], []]], [INITIAL, 0, BAD], {(1, 0)})
     graph.load(models[1])
     search = models[1].search(order=order)
@@ -142,8 +142,7 @@ def test_traces_go_through_escapes(models: Mapping[int, Model], order: int) -> N
     assert search.trace((2,), 3) == [(0,), (1,), (2,)]
 
 
-def test_an_unanswered_escape_keeps_the_search_from_going_on(models: Mapping[int, Model]) -> None:
-    """Nothing is silently dropped: resume refuses while an escape or a question is open."""
+def test_an_unanswered_escape_blocks_resuming(models: Mapping[int, Model]) -> None:
     graph = Graph([[[1], [], []], [[], [], []]], [INITIAL, 2 | ALWAYS_ESCAPES], {(0, 0)})
     graph.load(models[1])
     search = models[1].search()
@@ -155,8 +154,8 @@ def test_an_unanswered_escape_keeps_the_search_from_going_on(models: Mapping[int
     assert search.totals == (2, 2, 2)
 
 
-def test_an_escape_of_the_start_ends_it(models: Mapping[int, Model]) -> None:
-    """Initial states that generated code cannot compute have a reason of their own."""
+def test_an_escape_in_the_initial_states_ends_the_search(models: Mapping[int, Model]) -> None:
+    """This has its own stop reason."""
     graph = Graph([[[], [], []]], [INITIAL])
     graph.load(models[1], initial_escapes=True)
     for order in (0, 1, 2):
@@ -177,7 +176,7 @@ def test_a_deadlock_needs_all_escapes_answered(models: Mapping[int, Model]) -> N
 
 @pytest.mark.parametrize("width", WIDTHS)
 def test_depth_first_finds_the_same_states(models: Mapping[int, Model], width: int) -> None:
-    """Depth-first search has the states and counts of breadth-first, and traces that are behaviours."""
+    """The states and counts match breadth-first search, and traces are valid paths."""
     graph = random_graph(3, 400, violations=False, escapes=True)
     graph.load(models[width])
     expected = Expected(graph, width).run().outcome()
@@ -200,7 +199,7 @@ def test_depth_first_finds_the_same_states(models: Mapping[int, Model], width: i
 
 
 def test_depth_first_stops_at_the_first_violation(models: Mapping[int, Model]) -> None:
-    """The state in hand is finished, and no other one is begun."""
+    """It finishes expanding the current state and starts no other."""
     graph = Graph([[[1, 2], [], []], [[3], [], []], [[1], [], []], [[0], [], []]], [INITIAL, BAD, 0, 0])
     graph.load(models[1])
     search = models[1].run(order=1)
@@ -208,7 +207,7 @@ def test_depth_first_stops_at_the_first_violation(models: Mapping[int, Model]) -
 
 
 def test_lists_the_transitions_of_one_state(models: Mapping[int, Model]) -> None:
-    """Every transition with its bound; an action that escapes is one marked row."""
+    """Each transition is listed with its bound. An action that escapes gives one marked entry."""
     graph = Graph([[[1, -2, 0], [1, 2], [2]], [[], [], []], [[], [], []]], [INITIAL, 0, OUTSIDE], {(0, 1)})
     graph.load(models[1])
     rows = models[1].successors((0,))
@@ -218,8 +217,8 @@ def test_lists_the_transitions_of_one_state(models: Mapping[int, Model]) -> None
     assert models[1].c.quorate_successors(models[1].array(1, (0,)), out, 1) > 1
 
 
-def test_asks_single_predicates(models: Mapping[int, Model]) -> None:
-    """Each kind by its number; 2 where the predicate escapes."""
+def test_evaluates_single_predicates(models: Mapping[int, Model]) -> None:
+    """A predicate is selected by type and index. The result 2 means that it escaped."""
     graph = Graph([[[], [], []]] * 4, [INITIAL | BAD, ALWAYS_ESCAPES, 2 | 32, OUTSIDE | 32 | INSIDE_ESCAPES])
     graph.load(models[1])
     model = models[1]
@@ -230,8 +229,8 @@ def test_asks_single_predicates(models: Mapping[int, Model]) -> None:
     assert [model.ask(4, 0, (n,)) for n in (0, 3)] == [1, 2]
 
 
-def test_walks_are_behaviours_and_repeat(models: Mapping[int, Model]) -> None:
-    """The same seed walks the same, whoever walks; a violating walk is kept as it was."""
+def test_random_walks_are_valid_and_reproducible(models: Mapping[int, Model]) -> None:
+    """A seed gives the same walks for any number of workers, and a violating walk is kept as the trace."""
     graph = random_graph(8, 60)
     graph.load(models[1])
     options = {"order": 2, "behaviours": 400, "walk_depth": 30, "seed": 7}
@@ -252,7 +251,7 @@ def test_walks_are_behaviours_and_repeat(models: Mapping[int, Model]) -> None:
 
 
 def test_walks_that_escape_are_counted(models: Mapping[int, Model]) -> None:
-    """A walk that generated code cannot continue is abandoned, and never silently."""
+    """A walk that generated code cannot continue is counted as abandoned."""
     graph = Graph([[[1], [], []], [[0], [], []]], [INITIAL, 0], {(1, 0)})
     graph.load(models[1])
     search = models[1].run(order=2, behaviours=10, walk_depth=5)
@@ -262,7 +261,7 @@ def test_walks_that_escape_are_counted(models: Mapping[int, Model]) -> None:
 
 
 def test_walks_choose_uniformly(models: Mapping[int, Model]) -> None:
-    """Of four transitions within bounds each is taken about as often as the others."""
+    """The four in-bounds transitions are taken about equally often."""
     last: list[list[list[int]]] = [[[], [], []]] * 4
     graph = Graph([[[1, 2, -1], [3], [4]], *last], [INITIAL, 2, 2, 2, 2])
     graph.load(models[1])

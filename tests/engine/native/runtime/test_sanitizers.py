@@ -13,7 +13,7 @@ SANITIZERS = {"address": "address,undefined", "thread": "thread"}
 
 
 def _compiled(target: Path, sanitizer: str, width: int) -> Path:
-    """The driver with a sanitizer; skipped where the compiler has none."""
+    """Compile the driver with a sanitizer. Skips the test if the compiler lacks it."""
     flags = ["-std=c11", "-O1", "-g", "-pthread", f"-I{RUNTIME}", f"-fsanitize={sanitizer}"]
     probe = target.with_suffix(".c")
     probe.write_text("int main(void) { return 0; }\n", encoding="utf-8")
@@ -30,8 +30,8 @@ def _compiled(target: Path, sanitizer: str, width: int) -> Path:
     ("kind", "width"),
     [("thread", 1), ("thread", 3), ("address", 3), ("address", 1)],
 )
-def test_has_nothing_to_report(tmp_path: Path, kind: str, width: int) -> None:
-    """No bad access, no undefined behaviour, no leak, no race, and equal outcomes for all workers."""
+def test_sanitizers_report_nothing(tmp_path: Path, kind: str, width: int) -> None:
+    """The driver also checks that the outcome is the same for any number of workers."""
     driver = _compiled(tmp_path / "driver", SANITIZERS[kind], width)
     done = subprocess.run([str(driver)], capture_output=True, text=True, timeout=120)
     assert (done.returncode, done.stderr) == (0, "")
@@ -43,7 +43,7 @@ def test_has_nothing_to_report(tmp_path: Path, kind: str, width: int) -> None:
 
 
 def test_the_thread_sanitizer_sees_a_race(tmp_path: Path) -> None:
-    """The run above means something: a runtime with one atomic removed is reported."""
+    """Control for the test above: removing one atomic load from the runtime is reported as a race."""
     driver = _compiled(tmp_path / "driver", "thread", 1)
     table = (RUNTIME / "table.c").read_text(encoding="utf-8")
     broken = table.replace("uint64_t seen = LOAD(line[i]);", "uint64_t seen = line[i];")

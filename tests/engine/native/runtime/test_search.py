@@ -57,7 +57,7 @@ def clock(folder: Path) -> Model:
 @pytest.mark.parametrize("workers", [1, 2, 4])
 @pytest.mark.parametrize("n", TWO_PHASE)
 def test_two_phase_commit_has_the_counts_of_tlc(two_phase: Mapping[int, Model], n: int, workers: int) -> None:
-    """Distinct, generated and depth, and the outcome that all commit is reached in the last level."""
+    """Distinct states, generated states and depth match, and all managers commit in the last level."""
     search = two_phase[n].run(workers=workers)
     assert (search.reason, search.totals) == (EXHAUSTED, TWO_PHASE[n])
     reached = search.witness(SOMETIMES)
@@ -68,7 +68,7 @@ def test_two_phase_commit_has_the_counts_of_tlc(two_phase: Mapping[int, Model], 
 @pytest.mark.parametrize("workers", [1, 2, 4])
 @pytest.mark.parametrize("n", ORBITS)
 def test_symmetry_keeps_one_state_of_each_orbit(symmetric: Mapping[int, Model], n: int, workers: int) -> None:
-    """TLC's three numbers with symmetry; the orbits stand for all states; off, it is as without."""
+    """The counts match TLC's with and without symmetry, and the orbit sizes add up to the full state count."""
     search = symmetric[n].run(workers=workers, symmetry=1)
     assert search.totals == ORBITS[n]
     assert (search.counts.represented_low, search.counts.represented_high) == (TWO_PHASE[n][0], 0)
@@ -76,7 +76,7 @@ def test_symmetry_keeps_one_state_of_each_orbit(symmetric: Mapping[int, Model], 
     assert (off.totals, off.counts.represented_low) == (TWO_PHASE[n], TWO_PHASE[n][0])
 
 
-def test_a_trace_with_symmetry_is_one_of_representatives(symmetric: Mapping[int, Model]) -> None:
+def test_a_trace_with_symmetry_consists_of_representatives(symmetric: Mapping[int, Model]) -> None:
     """Each state but the first is the representative of a successor of the one before."""
     model = symmetric[3]
     search = model.run(symmetry=1)
@@ -104,7 +104,7 @@ def test_a_clock_is_visited_in_order(clock: Model) -> None:
 
 @pytest.mark.parametrize("workers", [1, 3])
 def test_a_table_of_eight_slots_grows_until_all_fits(two_phase: Mapping[int, Model], workers: int) -> None:
-    """Growth loses nothing and doubles nothing, and the states are all different."""
+    """Growing the table neither loses nor duplicates states."""
     search = two_phase[5].run(workers=workers, table_slots=8)
     assert search.totals == TWO_PHASE[5]
     assert search.counts.growths > 5
@@ -113,25 +113,21 @@ def test_a_table_of_eight_slots_grows_until_all_fits(two_phase: Mapping[int, Mod
 
 @pytest.mark.parametrize("workers", [1, 2, 4])
 @pytest.mark.parametrize("limit", [1, 2, 77, 5000, 8831])
-def test_stores_exactly_as_many_states_as_asked(
-    two_phase: Mapping[int, Model], workers: int, limit: int
-) -> None:
-    """The budget of states is met to the state, and said to be the reason."""
+def test_the_state_budget_is_exact(two_phase: Mapping[int, Model], workers: int, limit: int) -> None:
     search = two_phase[5].run(workers=workers, max_states=limit)
     assert (search.reason, search.counts.distinct) == (STATES, limit)
     assert len(set(search.states())) == limit
 
 
-def test_a_budget_of_exactly_all_states_is_no_limit(two_phase: Mapping[int, Model]) -> None:
-    """Nothing is cut off when the last state that fits is the last there is."""
+def test_a_budget_equal_to_the_state_count_finishes_the_search(two_phase: Mapping[int, Model]) -> None:
     for workers in (1, 4):
         search = two_phase[5].run(workers=workers, max_states=8832)
         assert (search.reason, search.totals) == (EXHAUSTED, TWO_PHASE[5])
 
 
 @pytest.mark.parametrize("workers", [1, 2])
-def test_a_memory_budget_ends_the_search_in_good_order(counters: Model, workers: int) -> None:
-    """Within the budget, most of it used, and all that was found still there."""
+def test_a_memory_budget_ends_the_search_cleanly(counters: Model, workers: int) -> None:
+    """The search uses most of the budget without exceeding it, and keeps the states that it found."""
     budget = 4 << 20
     search = counters.run(workers=workers, memory_bytes=budget)
     counts = search.counts
@@ -144,24 +140,23 @@ def test_a_memory_budget_ends_the_search_in_good_order(counters: Model, workers:
 
 @pytest.mark.parametrize("depth", [1, 2, 7, 17])
 def test_a_depth_budget_keeps_the_last_level_unexpanded(two_phase: Mapping[int, Model], depth: int) -> None:
-    """States of that depth are stored and wait; the result says so."""
+    """States at that depth are stored and remain in the queue."""
     search = two_phase[5].run(max_depth=depth)
     assert (search.reason, search.counts.depth) == (DEPTH, depth)
     assert search.counts.queue > 0
 
 
-def test_a_deeper_budget_than_the_search_is_no_limit(two_phase: Mapping[int, Model]) -> None:
-    """One level more than there is: everything was expanded."""
+def test_a_depth_budget_beyond_the_last_level_finishes_the_search(two_phase: Mapping[int, Model]) -> None:
     assert two_phase[5].run(max_depth=18).reason == EXHAUSTED
 
 
 @pytest.mark.parametrize("order", [0, 1])
 @pytest.mark.parametrize("workers", [1, 2])
-def test_stops_in_the_middle_soon_and_consistent(counters: Model, workers: int, order: int) -> None:
-    """A stopped search has its states, its queue and its counts, and runs no thread any more.
+def test_stopping_is_prompt_and_leaves_consistent_counts(counters: Model, workers: int, order: int) -> None:
+    """A stopped search keeps its states, queue and counts.
 
-    Deadlocks are not asked for: depth first finds the one that there is after 40,951 states, some
-    milliseconds, and then ends by itself.
+    Deadlock checking is off. Otherwise depth-first search would find the deadlock after 40,951 states, within
+    milliseconds, and end by itself.
     """
     search = counters.search(workers=workers, order=order, memory_bytes=4 << 30, deadlock=0)
     search.start()
@@ -186,7 +181,7 @@ def test_a_search_may_be_freed_while_it_runs(counters: Model) -> None:
 
 @pytest.mark.parametrize("bits", [32, 40, 64])
 @pytest.mark.parametrize("workers", [1, 2])
-def test_compaction_keeps_states_and_says_how_sure_it_is(
+def test_compaction_keeps_all_states_and_reports_its_effective_bits(
     two_phase: Mapping[int, Model], workers: int, bits: int
 ) -> None:
     """The counts agree, the effective bits exceed those of the fingerprints, and traces still work."""
@@ -209,8 +204,8 @@ def test_compaction_to_32_bits_halves_the_table(counters: Model) -> None:
     assert counters.run(memory_bytes=1 << 20, compact_bits=32).counts.distinct > 3 * exact
 
 
-def test_compaction_depends_on_the_seed(two_phase: Mapping[int, Model]) -> None:
-    """Another seed gives other fingerprints: a run can be repeated independently."""
+def test_compaction_gives_the_same_counts_for_any_seed(two_phase: Mapping[int, Model]) -> None:
+    """The seed changes the fingerprints, so a run can be repeated independently."""
     compared = {two_phase[5].run(compact_bits=32, seed=seed).totals for seed in range(3)}
     assert compared == {TWO_PHASE[5]}
 
@@ -228,33 +223,29 @@ def test_compaction_depends_on_the_seed(two_phase: Mapping[int, Model]) -> None:
         {"workers": 100_000},
     ],
 )
-def test_options_that_make_no_sense_are_refused(clock: Model, options: dict[str, int]) -> None:
-    """By a code, before anything begins."""
+def test_invalid_options_return_an_error_code(clock: Model, options: dict[str, int]) -> None:
     search = clock.search(**options)
     assert (search.handle, search.error) == (None, -3)
 
 
-def test_no_memory_at_all_is_a_code_or_a_reason(two_phase: Mapping[int, Model]) -> None:
-    """A budget below what any search needs ends at once, and aborts nothing."""
+def test_a_tiny_memory_budget_stops_the_search_without_aborting(two_phase: Mapping[int, Model]) -> None:
     search = two_phase[3].run(memory_bytes=1)
     assert (search.reason, search.counts.distinct) == (MEMORY, 0)
 
 
-def test_progress_ends_with_the_counts(two_phase: Mapping[int, Model]) -> None:
-    """What progress shows last is what was counted."""
+def test_final_progress_equals_the_counts(two_phase: Mapping[int, Model]) -> None:
     search = two_phase[5].run(workers=2)
     progress, counts = search.progress, search.counts
     assert (progress.states, progress.generated, progress.depth) == search.totals
     assert (progress.queue, progress.bytes) == (0, counts.bytes)
 
 
-def test_properties_that_are_not_asked_are_not_found(two_phase: Mapping[int, Model]) -> None:
-    """Masks choose what is asked."""
+def test_masked_out_properties_are_not_checked(two_phase: Mapping[int, Model]) -> None:
     assert two_phase[3].run(sometimes=0).witness(SOMETIMES) is None
 
 
 def test_a_search_starts_once(clock: Model) -> None:
-    """A second start, or going on without a question, is an error code."""
+    """Starting twice, or resuming a search that is not paused, returns an error code."""
     search = clock.run()
     assert (search.c.quorate_start(search.handle), search.c.quorate_resume(search.handle)) == (-4, -4)
 

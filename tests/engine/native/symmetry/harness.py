@@ -1,4 +1,4 @@
-"""Representatives of the states of one type: a small C library without a search, and the dumb way beside it."""
+"""Compiles the C canonicalisation for one state type, and provides a brute-force oracle for it."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Box:
 
 
 def box(content: FiniteType) -> RecordType:
-    """The type of a state whose field has a type."""
+    """The type of a state with a single field of the given type."""
     return RecordType(Box, (("content", content),))
 
 
@@ -118,7 +118,7 @@ class Representatives:
 
 
 def changed_runtime(folder: Path, before: str, after: str) -> Path:
-    """A folder with another version of the runtime, in which some text is another."""
+    """Copy the runtime into a folder, replacing one piece of its source."""
     found = 0
     for file in RUNTIME.glob("*.[ch]"):
         text = file.read_text()
@@ -128,11 +128,11 @@ def changed_runtime(folder: Path, before: str, after: str) -> Path:
     return folder
 
 
-# -- the dumb way ---------------------------------------------------------------------------------
+# -- brute force ----------------------------------------------------------------------------------
 
 
 def renamed(value: Any, images: dict[Any, Any]) -> Any:
-    """Identities exchanged by looking at values alone, not at types."""
+    """Permute the sort members in a value, guided by the value alone and not by its declared type."""
     kind = type(value)
     if isinstance(value, Sort):
         return images.get(value, value)
@@ -148,7 +148,7 @@ def renamed(value: Any, images: dict[Any, Any]) -> Any:
 
 
 def every_renaming(sorts: Sequence[SortType]) -> Iterator[dict[Any, Any]]:
-    """All ways to exchange the members of some sorts."""
+    """All permutations of the members of the given sorts."""
     members = [list(sort.members()) for sort in sorts]
     for chosen in product(*[permutations(some) for some in members]):
         yield {
@@ -159,5 +159,5 @@ def every_renaming(sorts: Sequence[SortType]) -> Iterator[dict[Any, Any]]:
 
 
 def orbit_of(state: Any, sorts: Sequence[SortType]) -> set[Any]:
-    """All that a state becomes."""
+    """The orbit of a state, computed by applying every permutation."""
     return {renamed(state, images) for images in every_renaming(sorts)}

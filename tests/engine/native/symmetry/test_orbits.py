@@ -1,4 +1,4 @@
-"""Representatives in C: against the dumb way on random types, and on graphs whose symmetries are known."""
+"""Canonical forms in C, checked by brute force on random types and on graphs with known automorphism groups."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ Built = list[tuple[RecordType, Representatives]]
 
 @pytest.fixture(scope="module")
 def built(tmp_path_factory: pytest.TempPathFactory) -> Built:
-    """Libraries of the chosen types and of some random ones that hold identities."""
+    """Libraries for the chosen types, and for some random types that contain sort members."""
     kinds = [box(kind) for kind in (*COLUMNS, *OTHERS, *random_kinds(7, 60))]
     group = Group(SORTS)
     kinds = [kind for kind in carried(Layouts(types=kinds), kinds) if Orbits(group, kind)._fields]
@@ -109,7 +109,7 @@ QUICK = settings(
 
 
 def assert_exact(built: Built, data: st.DataObject) -> None:
-    """The same form for every renaming, another for everything else, a member of the orbit, and its size."""
+    """Assert that the canonical form is in the orbit and identifies it, and that the orbit size is right."""
     kind, library = data.draw(st.sampled_from(built))
     one = data.draw(strategy(kind))
     images = data.draw(st.sampled_from(list(every_renaming(SORTS))))
@@ -123,15 +123,17 @@ def assert_exact(built: Built, data: st.DataObject) -> None:
 
 @given(data=st.data())
 @QUICK
-def test_states_have_one_form_exactly_if_they_are_of_one_orbit(built: Built, data: st.DataObject) -> None:
-    """By trying every permutation, the dumb way."""
+def test_states_share_a_canonical_form_exactly_if_they_share_an_orbit(
+    built: Built, data: st.DataObject
+) -> None:
+    """The oracle tries every permutation."""
     assert_exact(built, data)
 
 
 @given(data=st.data())
 @settings(QUICK, max_examples=150)
 def test_orbits_are_those_of_python(built: Built, data: st.DataObject) -> None:
-    """The reference engine has orbits of the same sizes, and tells the same states apart."""
+    """The reference engine computes the same orbit sizes and distinguishes the same states."""
     kind, library = data.draw(st.sampled_from(built))
     one, other = data.draw(strategy(kind)), data.draw(strategy(kind))
     orbits = Orbits(Group(SORTS), kind)
@@ -142,7 +144,7 @@ def test_orbits_are_those_of_python(built: Built, data: st.DataObject) -> None:
 
 
 def test_unary_states_are_sorted_and_others_searched(built: Built) -> None:
-    """Which way is taken goes by the type; both ways were tried above."""
+    """The type determines the algorithm, and the tests above cover both."""
     ways = {kind.fields[0][1]: library.has_columns for kind, library in built}
     assert {kind: ways[kind] for kind in COLUMNS} == dict.fromkeys(COLUMNS, True)
     assert {kind: ways[kind] for kind in OTHERS} == dict.fromkeys(OTHERS, False)
@@ -164,7 +166,7 @@ SEVERAL = [
 
 
 def with_nodes(value: Any) -> Any:
-    """A value in which numbers stand for nodes; in a tuple of four, the first alone does."""
+    """Replace the numbers in a value by nodes. In a 4-tuple, only the first item is replaced."""
     if isinstance(value, int):
         return Node(value + 1)
     if isinstance(value, frozenset):
@@ -177,8 +179,10 @@ def with_nodes(value: Any) -> Any:
 
 
 @pytest.mark.parametrize(("kind", "values"), SEVERAL)
-def test_collections_are_put_into_order_again(tmp_path: Path, kind: FiniteType, values: list[Any]) -> None:
-    """Whatever the order in which renaming puts the members, the representative is one state."""
+def test_collections_are_sorted_again_after_renaming(
+    tmp_path: Path, kind: FiniteType, values: list[Any]
+) -> None:
+    """All members of an orbit get the same representative, however renaming reorders their collections."""
     library = Representatives(box(kind), SORTS, tmp_path)
     for value in values:
         state = Box(with_nodes(value))
@@ -190,8 +194,7 @@ def test_collections_are_put_into_order_again(tmp_path: Path, kind: FiniteType, 
 # -- columns --------------------------------------------------------------------------------------
 
 
-def test_columns_need_no_special_instruction(tmp_path: Path) -> None:
-    """Without the processor's own gathering and scattering of bits, the same comes out."""
+def test_columns_give_the_same_result_without_bmi2(tmp_path: Path) -> None:
     kind = box(COLUMNS[4])
     folders = [tmp_path / "plain", tmp_path / "quick"]
     for folder in folders:
@@ -206,8 +209,8 @@ def test_columns_need_no_special_instruction(tmp_path: Path) -> None:
         assert plain.orbit(state) == quick.orbit(state)
 
 
-def test_columns_in_different_orders_are_none() -> None:
-    """The same bits of two identities, but not in the same order, cannot be exchanged as columns."""
+def test_fields_in_different_orders_do_not_form_columns() -> None:
+    """Two sort members whose bit fields are ordered differently cannot be swapped as columns."""
     one, other = Client(1), Client(2)
     identities = Identities(Layouts(types=[CLIENTS]), (CLIENTS,))
     alike = [columns.BitField(place, 1, part) for place, part in enumerate([("a", one), ("b", one)])]
@@ -222,8 +225,8 @@ def test_columns_in_different_orders_are_none() -> None:
         columns.group_by_owner(identities, [*alike, *turned])
 
 
-def test_wide_columns_lie_in_several_words(tmp_path: Path) -> None:
-    """Thirty members with five bits each; the orbit of one where all differ has some 10^32 states."""
+def test_wide_columns_span_several_words(tmp_path: Path) -> None:
+    """Thirty members have five bits each. If all differ, the orbit has about 10^32 states."""
     sort = SortType(Node, 30)
     library = Representatives(box(MapType(sort, IntType(0, 31))), (sort,), tmp_path)
     assert library.has_columns
@@ -235,8 +238,8 @@ def test_wide_columns_lie_in_several_words(tmp_path: Path) -> None:
     assert library.orbit(all_differ) == (all_differ, factorial(30))
 
 
-def test_columns_in_too_many_orders_are_not_counted(tmp_path: Path) -> None:
-    """Forty members that all differ: more than 128 bits count, and that is what is said."""
+def test_a_column_orbit_too_large_to_count_is_flagged(tmp_path: Path) -> None:
+    """With forty distinct members, the orbit size overflows 128 bits."""
     sort = SortType(Node, 40)
     library = Representatives(box(MapType(sort, IntType(0, 63))), (sort,), tmp_path)
     ascending = Box(Map({node: number for number, node in enumerate(sort.members())}))
@@ -282,18 +285,18 @@ Edges = list[tuple[int, int]]
 
 
 def of_sets(size: int) -> RecordType:
-    """A graph as a set of sets of two nodes, a list in the packed state."""
+    """The type of a graph as a set of two-node sets, which is packed as a list."""
     return box(SetType(SetType(SortType(Node, size), 2), 48))
 
 
 def of_pairs(size: int) -> RecordType:
-    """A graph as a set of pairs, both ways round."""
+    """The type of a graph as a set of pairs, with each edge in both directions."""
     sort = SortType(Node, size)
     return box(SetType(TupleType((sort, sort))))
 
 
 def of_a_map(size: int) -> RecordType:
-    """A graph as the neighbours of each node."""
+    """The type of a graph as a map from each node to its neighbours."""
     sort = SortType(Node, size)
     return box(MapType(sort, SetType(sort)))
 
@@ -322,10 +325,10 @@ def shuffled(state: Any, size: int, seed: int) -> Any:
 
 @pytest.mark.parametrize("held", [of_sets, of_pairs, of_a_map])
 @pytest.mark.parametrize(("size", "edges", "symmetries"), GRAPHS)
-def test_a_graph_has_one_form_and_a_known_number_of_symmetries(
+def test_a_graph_has_one_canonical_form_and_the_known_number_of_automorphisms(
     tmp_path: Path, held: Callable[[int], RecordType], size: int, edges: Edges, symmetries: int
 ) -> None:
-    """Graphs that cannot be told apart from others, or put into order, by looking at neighbours alone."""
+    """Colour refinement alone cannot distinguish or order the nodes of these graphs."""
     kind = held(size)
     library = Representatives(kind, (SortType(Node, size),), tmp_path)
     state = graph(kind, size, edges)
@@ -339,7 +342,7 @@ def test_a_graph_has_one_form_and_a_known_number_of_symmetries(
 def test_graphs_that_look_alike_have_different_forms(
     tmp_path: Path, size: int, one: Edges, other: Edges
 ) -> None:
-    """Every node has as many neighbours, and so do its neighbours; yet they are two graphs."""
+    """The graphs are not isomorphic, but colour refinement cannot distinguish them."""
     kind = of_pairs(size)
     library = Representatives(kind, (SortType(Node, size),), tmp_path)
     assert library.orbit(graph(kind, size, one))[0] != library.orbit(graph(kind, size, other))[0]
@@ -360,8 +363,8 @@ WORSE = [
 
 
 @pytest.mark.parametrize(("before", "after"), WORSE)
-def test_what_saves_time_is_not_needed_to_be_exact(tmp_path: Path, before: str, after: str) -> None:
-    """Without refinement, automorphisms, twins, or orders as numbers: the same sizes, one form for an orbit."""
+def test_results_are_exact_with_each_optimisation_disabled(tmp_path: Path, before: str, after: str) -> None:
+    """The optimisations are refinement, automorphism pruning, twins, and storing group orders as integers."""
     for size, edges in SMALL:
         kind = of_pairs(size)
         folder = tmp_path / f"{len(edges)}-{edges[-1]}"
@@ -374,16 +377,19 @@ def test_what_saves_time_is_not_needed_to_be_exact(tmp_path: Path, before: str, 
 
 
 def matching(size: int) -> tuple[RecordType, tuple[SortType, SortType], Box]:
-    """Each node with a client of its own."""
+    """A perfect matching between nodes and clients."""
     sorts = SortType(Node, size), SortType(Client, size)
     return box(MapType(*sorts)), sorts, Box(Map({Node(i): Client(i) for i in range(1, size + 1)}))
 
 
 @pytest.mark.parametrize(("size", "orbit"), [(4, 24), (12, factorial(12)), (20, factorial(20))])
-def test_a_matching_is_not_searched_through(tmp_path: Path, size: int, orbit: int) -> None:
-    """No two are twins, and trying all orders would take for ever.
+def test_a_matching_is_canonicalised_without_trying_every_permutation(
+    tmp_path: Path, size: int, orbit: int
+) -> None:
+    """No two members are twins, and trying all permutations would be infeasible.
 
-    With twenty of each there are more permutations than 64 bits count, and the size is exact.
+    With twenty nodes and twenty clients, the number of permutations overflows 64 bits. The orbit size is still
+    exact.
     """
     kind, sorts, state = matching(size)
     library = Representatives(kind, sorts, tmp_path)
@@ -392,18 +398,18 @@ def test_a_matching_is_not_searched_through(tmp_path: Path, size: int, orbit: in
 
 
 @pytest.mark.parametrize(("size", "edges", "symmetries"), GRAPHS)
-def test_sizes_are_the_same_as_quotients_of_factors(
+def test_orbit_sizes_are_the_same_when_computed_from_factors(
     tmp_path: Path, size: int, edges: Edges, symmetries: int
 ) -> None:
-    """Where no number holds all permutations, orders are kept as factors, of which the same is left."""
+    """If the number of permutations overflows, group orders are kept as factors that are then cancelled."""
     kind = of_pairs(size)
     runtime = changed_runtime(tmp_path, LARGE, "#if 0")
     library = Representatives(kind, (SortType(Node, size),), tmp_path, runtime=runtime)
     assert library.orbit(graph(kind, size, edges))[1] == factorial(size) // symmetries
 
 
-def test_an_orbit_may_be_small_where_permutations_are_countless(tmp_path: Path) -> None:
-    """Thirty nodes and thirty clients: more permutations than 128 bits count, and the size is exact."""
+def test_an_orbit_size_is_exact_even_if_the_group_order_overflows(tmp_path: Path) -> None:
+    """Thirty nodes and thirty clients have more than 2^128 permutations."""
     kind, sorts, state = matching(30)
     library = Representatives(kind, sorts, tmp_path)
     assert library.orbit(state)[1] == factorial(30)
@@ -412,8 +418,8 @@ def test_an_orbit_may_be_small_where_permutations_are_countless(tmp_path: Path) 
     assert library.orbit(alike)[1] == orders
 
 
-def test_what_cannot_be_counted_is_said_to_be_too_large(tmp_path: Path) -> None:
-    """Thirty-four clients in an order have a size that 128 bits count, and thirty-five have not."""
+def test_an_orbit_size_beyond_128_bits_is_flagged(tmp_path: Path) -> None:
+    """34! fits into 128 bits, and 35! does not."""
     for size, orbit in ((34, factorial(34)), (35, COUNTLESS)):
         folder = tmp_path / str(size)
         folder.mkdir()
@@ -422,8 +428,7 @@ def test_what_cannot_be_counted_is_said_to_be_too_large(tmp_path: Path) -> None:
         assert library.orbit(state)[1] == orbit
 
 
-def test_a_directed_ring_turns_and_does_not_flip(tmp_path: Path) -> None:
-    """Each node points to the next: as many symmetries as nodes."""
+def test_a_directed_ring_has_rotations_but_no_reflections(tmp_path: Path) -> None:
     sort = SortType(Node, 9)
     library = Representatives(box(MapType(sort, sort)), (sort,), tmp_path)
     ring = Box(Map({Node(i + 1): Node((i + 1) % 9 + 1) for i in range(9)}))
@@ -431,8 +436,8 @@ def test_a_directed_ring_turns_and_does_not_flip(tmp_path: Path) -> None:
     assert library.orbit(shuffled(ring, 9, 3)) == library.orbit(ring)
 
 
-def test_sorts_outside_the_group_stay(tmp_path: Path) -> None:
-    """Only nodes are exchanged: states that differ in a client are of two orbits."""
+def test_sorts_outside_the_group_are_not_permuted(tmp_path: Path) -> None:
+    """Only nodes are permuted, so states that differ in a client are in different orbits."""
     kind = box(BagType(TupleType((NODES, CLIENTS)), 3, None))
     library = Representatives(kind, (NODES,), tmp_path)
     forms = {

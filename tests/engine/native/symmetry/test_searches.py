@@ -1,4 +1,4 @@
-"""Native searches with symmetry: what TLC and the reference engine count, and only real behaviours."""
+"""Native searches with symmetry match the counts of TLC and the reference engine, and report only real traces."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ WIDE_WEB = Web(peers=4, rules=((0, 0, 1, 1), (1, 0, 2, 1), (2, 1, 0, 2)), severa
 
 
 def native(model: Model[Any], **options: Any) -> Result:
-    """The result of the native engine, all properties judged."""
+    """Check all properties with the native engine, continuing after violations."""
     return check(model, engine="native", keep_going=True, **options)
 
 
 def counts(result: Result) -> tuple[int, int, int, int | None]:
-    """TLC's three numbers, and for how many states the orbits stand."""
+    """Distinct states, generated states, depth, and the number of states that the orbits represent."""
     states = result.states
     return states.distinct, states.generated, states.depth, states.represented
 
@@ -85,7 +85,7 @@ class Rota(Model[Meeting]):
 
 
 def reachable(model: Model[Any], most: int) -> Iterator[Any]:
-    """The first states of a model, breadth first, that lie within their types."""
+    """The reachable states that are within their types' bounds, in breadth-first order."""
     system = ReferenceSystem(declare(model))
     queue = deque(dict.fromkeys(system.initial()))
     seen = set(queue)
@@ -120,7 +120,7 @@ REACHED = [
 def test_reachable_states_have_the_orbits_of_python(
     tmp_path: Path, model: Model[Any], sorted_columns: bool
 ) -> None:
-    """The same states are of one orbit, the sizes agree, and the form is a member of the orbit."""
+    """C and Python agree on orbits and their sizes, and the canonical form is a member of its orbit."""
     declaration = declare(model)
     group, _ = group_of(declaration)
     assert group is not None
@@ -141,25 +141,24 @@ def test_reachable_states_have_the_orbits_of_python(
 
 @pytest.mark.parametrize(("rms", "orbits", "generated"), [(3, 80, 318), (6, 553, 4_328), (7, 920, 8_410)])
 def test_two_phase_commit_has_the_orbits_of_tlc(rms: int, orbits: int, generated: int) -> None:
-    """And they stand for 6^N + 4^N + 2^N states."""
+    """The orbits represent 6^N + 4^N + 2^N states."""
     states = 6**rms + 4**rms + 2**rms
     assert counts(native(TwoPhaseCommit(rms=rms))) == (orbits, generated, 3 * rms + 2, states)
 
 
 def test_twenty_resource_managers_end_in_seconds() -> None:
-    """More than 10^15 states in some ten thousand orbits."""
+    """About 55,000 orbits represent more than 10^15 states."""
     result = native(TwoPhaseCommit(rms=20))
     assert counts(result) == (54_922, 1_454_413, 62, 6**20 + 4**20 + 2**20)
     assert result.verdict.evidence is Evidence.EXHAUSTIVE
 
 
 def test_paxos_has_the_orbits_of_tlc() -> None:
-    """Over acceptors and values at once."""
+    """Both acceptors and values are permuted."""
     assert counts(native(Paxos(max_ballot=1))) == (443, 2_697, 17, 3_921)
 
 
 def test_larger_paxos_has_the_orbits_of_tlc() -> None:
-    """With one more ballot."""
     assert counts(native(Paxos(max_ballot=2))) == (17_153, 127_002, 25, 185_369)
 
 
@@ -177,7 +176,7 @@ BOTH = [
 
 @pytest.mark.parametrize("model", BOTH)
 def test_both_engines_find_the_same_orbits(model: Model[Any]) -> None:
-    """Counts, verdicts, bounds and lengths of traces; and as many states as without symmetry."""
+    """Counts, verdicts, bounds and trace lengths agree, and the orbits represent all states."""
     found, expected = native(model), check(model, engine="python", keep_going=True)
     assert counts(found) == counts(expected)
     assert [(p.name, p.verdict) for p in found.properties] == [
@@ -193,14 +192,13 @@ def test_both_engines_find_the_same_orbits(model: Model[Any]) -> None:
 
 
 def test_the_number_of_workers_changes_nothing() -> None:
-    """Orbits are found by whoever comes first; what is counted stays."""
     one, two, four = (native(WEB, workers=workers) for workers in (1, 2, 4))
     assert counts(one) == counts(two) == counts(four)
     assert lengths(one) == lengths(two) == lengths(four)
 
 
 def test_depth_first_finds_the_same_orbits() -> None:
-    """Another order, as many orbits and states, and real behaviours too."""
+    """The counts match breadth-first search, and the traces are valid."""
     breadth, depth = native(WEB), native(WEB, search="dfs")
     assert (depth.states.distinct, depth.states.generated, depth.states.represented) == (
         breadth.states.distinct,
@@ -222,7 +220,7 @@ VIOLATED = [
 
 @pytest.mark.parametrize("model", VIOLATED)
 def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
-    """Every step is one that the spec makes, and no search without symmetry finds a shorter way."""
+    """Every step is a step of the spec, and a search without symmetry finds no shorter trace."""
     found, expected = check(model, engine="native"), check(model, engine="python", symmetry=False)
     assert [p.name for p in found.violated] == [p.name for p in expected.violated] != []
     assert_traces_show(model, found)
@@ -231,8 +229,8 @@ def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
     ]
 
 
-def test_a_constant_that_tells_members_apart_takes_their_sort_out() -> None:
-    """Then every state of that sort is explored, and members of the other sort are still exchanged."""
+def test_a_constant_that_distinguishes_members_disables_symmetry_for_their_sort() -> None:
+    """The other sort is still permuted."""
     rota = Rota(chairs=frozenset(islice(Rota().every(Member), 1)))
     found, every = native(rota), native(rota, symmetry=False)
     assert counts(found) == counts(check(rota, engine="python", keep_going=True))
