@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 import subprocess
 import sys
 from functools import cache
@@ -188,6 +189,12 @@ def test_new_source_analyses_go_into_the_front_end_or_the_compiler() -> None:
         if imports(path) & {"ast", "dis"} and not name.startswith(("checker.frontend.", "checker.compiler."))
     }
     assert readers == listed
+
+
+def test_one_module_owns_the_trace_and_profile_hooks() -> None:
+    use = re.compile(r'(?<!"sys\.)\b[gs]et(trace|profile)')  # the string "sys.settrace" is an audit event
+    users = [name for name, path in MODULES.items() if use.search(path.read_text())]
+    assert users == ["checker.lang.tracing"]
 
 
 def test_a_search_knows_no_backend_and_no_report() -> None:

@@ -7,7 +7,6 @@ Only reports use the answer.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import redirect_stderr, redirect_stdout, suppress
 from io import StringIO
@@ -26,6 +25,7 @@ from checker.lang.errors import Location
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model
 from checker.lang.plain import field_names
+from checker.lang.tracing import call_traced
 from checker.lang.values import Map
 from checker.lang.wrappers import call_as_written
 from checker.result.exploration import Move
@@ -74,13 +74,8 @@ class Watcher:
 
     def run(self, function: Callable[..., Any], *arguments: Any) -> None:
         """Call a function, and discard what it prints."""
-        previous = sys.gettrace()
         with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
-            sys.settrace(self._trace)
-            try:
-                function(*arguments)
-            finally:
-                sys.settrace(previous)
+            call_traced(self._trace, function, *arguments)
 
     def list_statements(self, before: Any, after: Any) -> tuple[Statement, ...]:
         """Return the statements that have run, each with the changes between two states that it has made."""

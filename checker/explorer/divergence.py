@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 import inspect
-import sys
 import tokenize
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
@@ -27,6 +26,7 @@ from checker.frontend.display.show import show
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
+from checker.lang.tracing import call_traced
 
 MAX_LINES = 4
 """Maximum number of lines shown of a method's body."""
@@ -147,16 +147,11 @@ def _record_calls(
             calls.append(_Call(names[frame.f_code], result, frozenset(lines.pop(frame))))
         return record
 
-    previous = sys.gettrace()
     with suppress(Exception):  # the model may lack the action, or refuse its arguments
         index = find_action(simulator.system.declaration, after.action_name)
         arguments = decode_arguments(simulator.system.declaration.actions[index], after.taken[1])
         if arguments in simulator.system.available(index, before.state):
-            sys.settrace(record)
-            try:
-                simulator.system.apply(index, before.state, arguments)
-            finally:
-                sys.settrace(previous)
+            call_traced(record, simulator.system.apply, index, before.state, arguments)
     return calls
 
 

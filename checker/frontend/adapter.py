@@ -8,7 +8,6 @@ those guards, and when it need not run at all.
 from __future__ import annotations
 
 import copy
-import sys
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
@@ -39,6 +38,7 @@ from checker.lang.node_steps import STEPS, accept_step, copy_value, without_orde
 from checker.lang.plain import has_mutable_part, is_mutable_value, python_class
 from checker.lang.resolve import Resolver
 from checker.lang.thawed import Iteration, seal
+from checker.lang.tracing import is_traced
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, RecordType, SetType
 from checker.lang.values import Map, order
@@ -395,7 +395,7 @@ class Adapter:
         self, calls: Calls, key: Hashable, attempt: Function, model: Any, frozen: Sequence[Any]
     ) -> Any:
         """Return the result of a call: from the memo, from one run, or from runs under all guards."""
-        if _is_traced() or model is not self._model or self._guard.has_seen_change:
+        if is_traced() or model is not self._model or self._guard.has_seen_change:
             if self._is_probing:
                 return attempt(model, frozen, None)
             return self._run_guarded(calls, attempt, model, frozen)[0]
@@ -445,7 +445,7 @@ class Adapter:
     ) -> tuple[T, int]:
         def run(order: Order) -> tuple[T | None, Exception | None]:
             try:
-                with nullcontext() if _is_traced() else self.built_sets.watched_by(order):
+                with nullcontext() if is_traced() else self.built_sets.watched_by(order):
                     return attempt(order), None
             except Exception as error:  # no state may have this order of a dict, so the others count too
                 return None, error
@@ -625,11 +625,6 @@ def _entries(value: Any, part: str) -> Iterator[tuple[Any, Any]]:
         yield from dict.items(value) if isinstance(value, dict) else value.pairs()
     elif isinstance(value, list | tuple):
         yield from enumerate(value)
-
-
-def _is_traced() -> bool:
-    """True while a tool follows the spec's own code, as when an error is located."""
-    return sys.gettrace() is not None or sys.getprofile() is not None
 
 
 def _finish_unwatched(iteration: Iteration | None, finish: Function, *arguments: Any) -> Any:

@@ -8,6 +8,8 @@ from contextlib import contextmanager
 from types import CodeType, FrameType
 from typing import Any
 
+from checker.lang.tracing import get_tracer, set_tracer
+
 
 class CodeTracer:
     """A trace function. `parts` has the offsets of the instructions of each part, by code object.
@@ -25,7 +27,7 @@ class CodeTracer:
                     self._at.setdefault((id(code), offset), set()).add(part)
 
     def __call__(self, frame: FrameType, event: str, argument: Any) -> Any:
-        """Handle an event of `sys.settrace`."""
+        """Handle a trace event."""
         if event == "call":
             if self.unrun.isdisjoint(self._at.get((id(frame.f_code), None), ())):
                 return None
@@ -37,10 +39,10 @@ class CodeTracer:
     @contextmanager
     def installed(self) -> Iterator[None]:
         """Trace this thread."""
-        previous, frame = sys.gettrace(), sys._getframe()
+        previous, frame = get_tracer(), sys._getframe()
         frame.f_trace_opcodes = True  # Python 3.12 sends no opcode events unless some frame has asked before
-        sys.settrace(self)
+        set_tracer(self)
         try:
             yield
         finally:
-            sys.settrace(previous)
+            set_tracer(previous)

@@ -9,7 +9,6 @@ Whatever fails here is run again on Python values, which widens a guess or repor
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Sequence
 from functools import cache, lru_cache, partial, wraps
 from typing import Any, Never, cast
@@ -22,6 +21,7 @@ from checker.lang.hints import type_arguments
 from checker.lang.plain import options_of
 from checker.lang.protocol import C, CancelTimer, Reply, Send, SetTimer
 from checker.lang.system_cluster import list_environment_methods, list_own_classes
+from checker.lang.tracing import get_profiler, get_tracer
 from checker.lang.types import NOTHING, BoolType, FiniteType, RecordType
 from checker.lang.values import order
 from checker.lang.world import Asking
@@ -137,7 +137,7 @@ class FrozenCluster:
 
         @wraps(adapted)
         def run(model: Any, *frozen: Any) -> Any:
-            if model is self._model and sys.gettrace() is None and sys.getprofile() is None:
+            if model is self._model and get_tracer() is None and get_profiler() is None:
                 try:
                     result = function(self._frozen, *frozen)
                     return tuple(sorted(result, key=order)) if is_domain else result

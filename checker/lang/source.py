@@ -19,6 +19,7 @@ from typing import Any, TypeVar, cast
 
 from checker.lang.errors import Location
 from checker.lang.introspection import own_annotations
+from checker.lang.tracing import call_traced
 
 Node = ast.stmt | ast.expr | ast.arg
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
@@ -428,12 +429,8 @@ def at_last_line(
             last.append(at_instruction(code, frame.f_lasti, frame.f_lineno))
         return watch if frame.f_code is code else None
 
-    previous_tracer = sys.gettrace()
-    sys.settrace(watch)
     try:
-        function(*arguments)
+        call_traced(watch, function, *arguments)
     except Exception:
         return at_function(inner)
-    finally:
-        sys.settrace(previous_tracer)
     return last[-1] if last else at_function(inner)

@@ -22,6 +22,7 @@ from checker.engine.asyncio.stacks import Stack, is_program, list_callers, list_
 from checker.engine.asyncio.step import Script
 from checker.frontend.confinement.barrier import Abort
 from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_class
+from checker.lang.tracing import get_profiler, get_tracer, set_profiler, set_tracer
 
 MAX_MESSAGE = 160
 
@@ -99,14 +100,14 @@ class ObservedRun(Run):
             for self._acting in self.list_unfinished(event.member):  # noqa: B020
                 self._add("end", "is lost in the crash", is_detail=True)
         count = origin.callbacks or -is_fatal  # a false assertion leaves the callbacks uncounted
-        hooks, self.loop.on_queue = (sys.gettrace(), sys.getprofile()), self._notice_queued
-        sys.settrace(self._notice_call)
-        sys.setprofile(self._notice_builtin)
+        hooks, self.loop.on_queue = (get_tracer(), get_profiler()), self._notice_queued
+        set_tracer(self._notice_call)
+        set_profiler(self._notice_builtin)
         try:
             self.take(event, origin.view, Script(origin.choices), origin.parent.exposed, count)
         finally:
-            sys.setprofile(hooks[1])
-            sys.settrace(hooks[0])
+            set_profiler(hooks[1])
+            set_tracer(hooks[0])
             self.loop.on_queue = None
         return self.records
 

@@ -39,6 +39,7 @@ from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_clas
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.processes import LOCAL_METHOD, Service, is_always_true, scheduler
+from checker.lang.tracing import get_profiler, set_profiler
 from checker.result.diagnostics import WarningCode
 
 if TYPE_CHECKING:
@@ -162,10 +163,10 @@ class Run(ProcessStep):
             stack.callback(asyncio._set_running_loop, asyncio._get_running_loop())
             stack.callback(sys.set_asyncgen_hooks, *sys.get_asyncgen_hooks())
             stack.enter_context(warnings.catch_warnings(action="ignore"))  # closing drops coroutines
-            stack.callback(sys.setprofile, sys.getprofile())
+            stack.callback(set_profiler, get_profiler())
             stack.callback(self._close)
             # Closing runs handlers that no step has run.
-            stack.callback(sys.setprofile, self.context.statics.observe)
+            stack.callback(set_profiler, self.context.statics.observe)
             asyncio._set_running_loop(self.loop)
             sys.set_asyncgen_hooks(self._adopt_generator, self._finalise_generator)
             for name, seed in copy.deepcopy(dict(self._seeds)).items():

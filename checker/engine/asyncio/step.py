@@ -32,6 +32,7 @@ from checker.lang import source
 from checker.lang.errors import Location, SpecError, counted
 from checker.lang.processes import Service, serving
 from checker.lang.thawed import Iteration
+from checker.lang.tracing import get_profiler, get_tracer, set_profiler, set_tracer
 from checker.lang.values import order
 from checker.result.diagnostics import WarningCode
 
@@ -139,7 +140,7 @@ class ProcessStep:
             stack.callback(statics.uninstall)
             stack.callback(statics.undo_changes)
             statics.install()
-            if not isinstance(sys.gettrace(), CodeTracer):  # it knows only the original instructions
+            if not isinstance(get_tracer(), CodeTracer):  # it knows only the original instructions
                 stack.enter_context(self.context.hooks.installed())
             yield
 
@@ -157,19 +158,19 @@ class ProcessStep:
 
     def _call_confined(self, function: Callable[[], T], *, is_new: bool = True) -> T:
         """Call the user's code. If it `is_new`, watch what it names. Stack walks end at this frame."""
-        hooks = sys.gettrace(), sys.getprofile()
+        hooks = get_tracer(), get_profiler()
         with warnings.catch_warnings(record=True) as caught:
             warnings.simplefilter("always", RuntimeWarning)
             try:
                 if is_new:
                     self.coverage = hooks[0] if isinstance(hooks[0], CodeTracer) else None
-                    sys.settrace(self._trace_call)
-                    sys.setprofile(self.context.statics.observe)
+                    set_tracer(self._trace_call)
+                    set_profiler(self.context.statics.observe)
                 result = function()
             finally:
                 if is_new:
-                    sys.setprofile(hooks[1])
-                    sys.settrace(hooks[0])
+                    set_profiler(hooks[1])
+                    set_tracer(hooks[0])
                 if self.aborted is not None:
                     raise self.aborted from None
         self._require_awaited(caught)

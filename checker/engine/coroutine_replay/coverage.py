@@ -14,7 +14,6 @@ In tests/frontend/processes, test_coroutine_replay.py plants mistakes in generat
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from itertools import islice, pairwise, starmap
@@ -32,6 +31,7 @@ from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
+from checker.lang.tracing import call_traced
 from checker.lang.wrappers import as_written
 from checker.result.exploration import Move
 
@@ -100,7 +100,7 @@ def find_unreplayed(declaration: Declaration, places: Collection[Location]) -> l
         lines_run.add((frame.f_code.co_filename, frame.f_lineno))
         return trace if frame.f_code.co_filename in files else None
 
-    _call_traced(trace, replay_by_coverage, declaration)
+    call_traced(trace, replay_by_coverage, declaration)
     return [at for at in places if (at.file, at.line) not in lines_run]
 
 
@@ -187,15 +187,5 @@ def _trace_branches(declaration: Declaration, state: State, move: Move) -> set[t
         lines.append((frame.f_code.co_filename, frame.f_lineno or 0))
         return trace
 
-    _call_traced(trace, function, declaration.model, *values)
+    call_traced(trace, function, declaration.model, *values)
     return {(move.action or 0, *pair) for pair in pairwise(lines)}
-
-
-def _call_traced(trace: Callable[..., Any], function: Callable[..., object], *arguments: Any) -> None:
-    """Call a function under a trace function, and then restore that of a debugger or an outer call."""
-    previous = sys.gettrace()
-    sys.settrace(trace)
-    try:
-        function(*arguments)
-    finally:
-        sys.settrace(previous)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextvars
 import copy
-import sys
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from functools import wraps
@@ -26,6 +25,7 @@ from checker.lang.errors import MisuseError
 from checker.lang.introspection import signature
 from checker.lang.processes import Service, scheduler, serving, snapshot
 from checker.lang.thawed import ThawedFrozenSet
+from checker.lang.tracing import get_tracer, set_tracer
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 
@@ -298,15 +298,15 @@ class Execution:
                 self.decide = _block
             return trace
 
-        previous = sys.gettrace()
-        sys.settrace(trace)
+        previous = get_tracer()
+        set_tracer(trace)
         try:
             yield
         except Blocked:
             if not failures:
                 raise
         finally:
-            sys.settrace(previous)
+            set_tracer(previous)
         for error, restore in failures:
             restore()
             instance.failure, self._is_blocked = error, False

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout
@@ -17,6 +16,7 @@ from checker.engine.coroutine_replay.values import fingerprint
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.processes import scheduler, wait_until
+from checker.lang.tracing import get_tracer, set_tracer
 from checker.result.exploration import Move
 
 T = TypeVar("T")
@@ -136,7 +136,7 @@ def _run_silently(function: Callable[[], T]) -> T:
         if not _is_loop_running():
             return function()
         # As in a notebook: a thread can run only one loop. `find_unreplayed` must still see the lines that run.
-        with ThreadPoolExecutor(1, initializer=sys.settrace, initargs=(sys.gettrace(),)) as pool:
+        with ThreadPoolExecutor(1, initializer=set_tracer, initargs=(get_tracer(),)) as pool:
             return pool.submit(function).result()
 
 

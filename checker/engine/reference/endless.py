@@ -25,6 +25,7 @@ from checker.frontend.owners import is_spec_file
 from checker.lang.errors import Location
 from checker.lang.hints import is_alias
 from checker.lang.model import Model
+from checker.lang.tracing import get_tracer, set_tracer
 from checker.lang.values import Bag, Map, Sort
 
 TRACE_S = 1.0
@@ -80,7 +81,7 @@ class _Checkpoint:
 
 def is_being_traced() -> bool:
     """True if a debugger or another detector is tracing this thread."""
-    owner = getattr(sys.gettrace(), "__self__", None)
+    owner = getattr(get_tracer(), "__self__", None)
     return isinstance(owner, (LoopDetector, getattr(sys.modules.get("bdb"), "Bdb", LoopDetector)))
 
 
@@ -90,7 +91,7 @@ class LoopDetector:
     def __init__(self) -> None:
         self.loop: EndlessLoop | None = None
         self._deadline = time.monotonic() + TRACE_S
-        self._previous = sys.gettrace()
+        self._previous = get_tracer()
         # A step of a process must see every exception, or a handler could hide a false `assert` meanwhile.
         self._step_tracer = getattr(getattr(self._previous, "__self__", None), "trace_exception", None)
         self._frames: list[tuple[FrameType, Any]] = []
@@ -109,13 +110,13 @@ class LoopDetector:
             frame.f_trace = self._on_call(frame, "call", None)
         tracer = self._on_call
         _recent_tracers.append((tracer, [frame.f_trace for frame in frames]))
-        sys.settrace(tracer)
+        set_tracer(tracer)
 
     def stop(self) -> None:
         """Restore the previous trace function, such as that of a coverage tool."""
         self._deadline = 0.0
-        if sys.gettrace() == self._on_call:
-            sys.settrace(self._previous)
+        if get_tracer() == self._on_call:
+            set_tracer(self._previous)
         for frame, tracer in self._frames:
             frame.f_trace, frame.f_trace_opcodes = tracer, False
         self._frames = []

@@ -26,6 +26,7 @@ from types import FrameType
 from typing import Any
 
 from checker.frontend.confinement.barrier import paused
+from checker.lang.tracing import get_tracer, set_tracer
 
 _pending: list[Interrupter] = []
 
@@ -40,7 +41,7 @@ class Interrupter:
         if self._is_main:
             _PENDING_CALL.in_flight = False  # in case an exception kept an earlier call from starting
         if sys.version_info < (3, 12) and not self._is_main:
-            self._tracer = None if (tracer := sys.gettrace()) is _DISPATCHER else tracer
+            self._tracer = None if (tracer := get_tracer()) is _DISPATCHER else tracer
             self._state = ctypes.c_void_p(_c_function("PyThreadState_Get", ctypes.c_void_p)())
 
     def request(self) -> None:
@@ -65,8 +66,8 @@ class Interrupter:
             return
         if sys.version_info >= (3, 12):
             _update_events()
-        elif sys.gettrace() is _DISPATCHER:
-            sys.settrace(self._tracer)
+        elif get_tracer() is _DISPATCHER:
+            set_tracer(self._tracer)
 
     def _trace_opcodes(self) -> None:
         """Enable per-opcode tracing, because Python 3.11 has no line event for `while True: pass`."""
@@ -104,7 +105,7 @@ class _Dispatcher:
         return False
 
     def __call__(self, *_: object) -> None:
-        """Act as a Python trace function, since code that saves and restores `sys.gettrace()` may install
+        """Act as a Python trace function, since code that saves and restores `get_tracer()` may install
         this object.
         """
         _dispatch()

@@ -20,6 +20,7 @@ from checker.frontend.confinement.known import TELEMETRY
 from checker.frontend.confinement.statics import Statics
 from checker.frontend.owners import Owner, owner_of
 from checker.lang.errors import SpecError
+from checker.lang.tracing import get_profiler, set_profiler
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -69,13 +70,13 @@ class PureStep(Generic[R]):
         return result
 
     def _call_confined(self, call: Callable[..., R], arguments: Sequence[Any]) -> R:
-        before = sys.getprofile()
-        sys.setprofile(self._statics.observe)
+        before = get_profiler()
+        set_profiler(self._statics.observe)
         try:
             return call(*arguments)
         finally:
             self._collect()
-            sys.setprofile(before)
+            set_profiler(before)
 
     def _collect(self) -> None:
         """Run the finalisers of the call's garbage inside the sandbox, and no others."""

@@ -52,6 +52,7 @@ from checker.frontend.confinement.import_time import EPOCH as EPOCH
 from checker.frontend.confinement.import_time import UPTIME as UPTIME
 from checker.frontend.confinement.objects import is_salted
 from checker.frontend.owners import Owner, owner_of
+from checker.lang.tracing import get_profiler, get_tracer, set_profiler, set_tracer
 
 T = TypeVar("T")
 
@@ -319,7 +320,7 @@ def _import_module(name: str, package: str | None = None) -> Any:
 
 def _load(name: str, members: Sequence[str], load: Callable[[], T]) -> T:
     """Import outside the sandbox. A module is executed only once, and what it registers must not be undone."""
-    host, trace, profile = active.host, sys.gettrace(), sys.getprofile()
+    host, trace, profile = active.host, get_tracer(), get_profiler()
     assert host is not None
     if name in sys.modules and all(member in vars(sys.modules[name]) for member in members):
         host.watch(sys.modules[name])
@@ -328,14 +329,14 @@ def _load(name: str, members: Sequence[str], load: Callable[[], T]) -> T:
     if name.partition(".")[0] not in sys.stdlib_module_names:
         host.preload((name, *members), load)
     active.host = None
-    sys.settrace(None)
-    sys.setprofile(None)
+    set_tracer(None)
+    set_profiler(None)
     try:
         module = load()
     finally:
         active.host = host
-        sys.setprofile(profile)
-        sys.settrace(trace)
+        set_profiler(profile)
+        set_tracer(trace)
     host.watch(module)
     return module
 
@@ -548,8 +549,8 @@ def confine(host: Host | None) -> Iterator[list[tuple[Any, str, Any]]]:
 def lifted(saved: list[tuple[Any, str, Any]]) -> Iterator[None]:
     """Leave the sandbox for this block. `saved` is what `confine` has yielded."""
     fakes = [(module, name, getattr(module, name)) for module, name, _ in saved]
-    host, profile, active.host = active.host, sys.getprofile(), None
-    sys.setprofile(None)
+    host, profile, active.host = active.host, get_profiler(), None
+    set_profiler(None)
     try:
         for module, name, value in saved:
             setattr(module, name, value)
@@ -558,4 +559,4 @@ def lifted(saved: list[tuple[Any, str, Any]]) -> Iterator[None]:
         for module, name, value in fakes:
             setattr(module, name, value)
         active.host = host
-        sys.setprofile(profile)
+        set_profiler(profile)

@@ -8,7 +8,6 @@ continue. The input can therefore be one merged file or one file per node. Each 
 from __future__ import annotations
 
 import json
-import sys
 import traceback
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -26,6 +25,7 @@ from checker.lang import NodeProtocol, source
 from checker.lang.errors import CallError, SpecError
 from checker.lang.logged_node import Event, Incomplete, LoggedNode, NotExplained, NotSent, Together
 from checker.lang.model import identify
+from checker.lang.tracing import get_profiler, set_profiler
 from checker.tools.validate.log_values import Line, Log, poll_while_reading
 from checker.tools.validate.outcome import Refusal, Validation
 from checker.tools.validate.refusal import DIFFERENCES_HEADING
@@ -294,14 +294,14 @@ def _find_false_guards(rule: Callable[[], Any]) -> tuple[str, ...]:
         if event == "return" and result is False and isinstance(frame.f_locals.get("self"), NodeProtocol):
             calls[_format_call(frame)] = None
 
-    before = sys.getprofile()
-    sys.setprofile(listen)
+    before = get_profiler()
+    set_profiler(listen)
     try:
         rule()
     except Exception:  # noqa: S110 - the line has already been rejected for this error
         pass
     finally:
-        sys.setprofile(before)
+        set_profiler(before)
     return tuple(f"{call} is false" for call in [*calls][:MAX_GUARDS])
 
 

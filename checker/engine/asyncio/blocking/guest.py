@@ -24,6 +24,7 @@ from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.barrier import active, find_user_frame, paused, refuse_thread
 from checker.frontend.owners import Owner, owner_of
 from checker.lang.errors import Location, SpecError
+from checker.lang.tracing import set_profiler, set_tracer
 
 T = TypeVar("T")
 
@@ -67,8 +68,8 @@ def current_guest() -> Any:
 
 def prepare_template(services: Iterable[type[Any]], replacements: dict[int, Any] | None = None) -> None:
     """Enter the sandbox for good, and let each class of service redirect its drivers."""
-    sys.settrace(None)
-    sys.setprofile(None)
+    set_tracer(None)
+    set_profiler(None)
     asyncio._set_running_loop(None)
     sys.set_asyncgen_hooks(None, None)
     active.host, replacements = None, replacements or {}

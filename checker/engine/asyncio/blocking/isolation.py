@@ -26,6 +26,7 @@ from typing import Any
 from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.cells import read_closure
 from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
+from checker.lang.tracing import get_tracer, set_profiler, set_tracer
 
 FAILURES = {
     errno.EMFILE: (
@@ -128,11 +129,11 @@ class Descriptors:
     def _lend(self, profile: Callable[..., None]) -> None:
         self._count(not self._loan.is_open)
         self._loan.is_open = True
-        sys.setprofile(profile)
+        set_profiler(profile)
 
     def _take_back(self, *_: Any) -> None:
         if self._loan.is_open:
-            sys.setprofile(None)
+            set_profiler(None)
             undo, self._loan.undo, self._loan.is_open = self._loan.undo, None, False
             if undo is not None:
                 undo()
@@ -148,14 +149,14 @@ class Descriptors:
         if event not in _OPENING or self._loan.is_open:
             return
         if (frame := sys._getframe(1)).f_globals is not globals():
-            tracer, own = sys.gettrace(), (frame.f_trace, frame.f_trace_opcodes)
+            tracer, own = get_tracer(), (frame.f_trace, frame.f_trace_opcodes)
 
             def undo() -> None:
                 frame.f_trace, frame.f_trace_opcodes = own
-                sys.settrace(tracer)
+                set_tracer(tracer)
 
             frame.f_trace, frame.f_trace_opcodes, self._loan.undo = self._take_back, True, undo
-            sys.settrace(tracer or self._take_back)
+            set_tracer(tracer or self._take_back)
             self._lend(self._take_back)
 
 

@@ -38,6 +38,7 @@ from checker.lang.errors import Location, SpecError
 from checker.lang.processes import LOCAL_METHOD, Service, scheduler
 from checker.lang.temporal import until
 from checker.lang.thawed import Iteration
+from checker.lang.tracing import set_tracer
 from checker.lang.values import order
 
 T = TypeVar("T")
@@ -132,7 +133,7 @@ class Process(Guest):
         sys._getframe().f_trace_opcodes = bool(self._unrun)  # for Python 3.12, as in `CodeTracer.installed`
         self._aliased = frozenset[Path]()
         self._is_spec = functools.cache(lambda file: owner_of(file) in (Owner.USER, Owner.LIBRARY))
-        sys.settrace(self._trace_call)
+        set_tracer(self._trace_call)
 
     # -- exceptions --
 
