@@ -20,6 +20,8 @@ from attrs import field, frozen
 from checker.lang import source
 from checker.lang.errors import Location
 
+nested_code = source.nested_code  # `lang` needs it too
+
 Scope = Literal["global", "closure", "import"]
 
 _Span = tuple[tuple[int, int], tuple[int, int]]
@@ -106,14 +108,6 @@ class Uses:
     """The lines that format a value as a string, except for the message of an exception."""
     strings: tuple[str, ...]
     """The string constants."""
-
-
-def nested_code(code: CodeType) -> Iterator[CodeType]:
-    """Yield a code object and all those inside it: functions, lambdas, comprehensions and class bodies."""
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from nested_code(constant)
 
 
 def names_in(code: CodeType) -> Iterator[str]:

@@ -148,7 +148,7 @@ def code_node(code: CodeType) -> Definition | ast.Lambda | None:
 
 def list_first_arguments(function: FunctionType, method: str, count: int) -> list[Any]:
     """Return the first argument of each call of a method that may have `count` arguments; None if it is no literal."""
-    is_named = any(method in code.co_names for code in _list_nested(function.__code__))
+    is_named = any(method in code.co_names for code in nested_code(function.__code__))
     node = code_node(function.__code__) if is_named else None
     return [
         call.args[0].value if call.args and isinstance(call.args[0], ast.Constant) else None
@@ -166,11 +166,12 @@ def list_assigned(function: FunctionType) -> set[str]:
     return {each.attr for each in nodes_in(node, ast.Attribute) if isinstance(each.ctx, ast.Store)}
 
 
-def _list_nested(code: CodeType) -> list[CodeType]:
-    return [
-        code,
-        *(each for inner in code.co_consts if isinstance(inner, CodeType) for each in _list_nested(inner)),
-    ]
+def nested_code(code: CodeType) -> Iterator[CodeType]:
+    """Yield a code object and all those inside it: functions, lambdas, comprehensions and class bodies."""
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from nested_code(constant)
 
 
 @lru_cache(maxsize=4096)
