@@ -17,9 +17,10 @@ def definition(function: FunctionType) -> source.Definition | ast.Lambda | None:
     return None if hasattr(function, "__wrapped__") else source.code_node(function.__code__)
 
 
-def matches_file(code: CodeType) -> bool:
-    """True if compiling the file of a code object still gives that code."""
-    linecache.checkcache(code.co_filename)
+def matches_file(code: CodeType, *, refresh: bool = True) -> bool:
+    """True if compiling the file of a code object still gives that code. `refresh` rereads a changed file."""
+    if refresh:
+        linecache.checkcache(code.co_filename)
     tree = source.module_tree(code.co_filename)
     return tree is not None and code in _compile(tree, code.co_filename)
 

@@ -15,13 +15,13 @@ import ast
 import dis
 from collections.abc import Callable
 from enum import Enum, EnumMeta
-from functools import lru_cache
 from itertools import pairwise
-from types import CodeType, FunctionType
+from types import FunctionType
 from typing import Any
 
 from checker.frontend.bytecode import names_in, nested_code
 from checker.frontend.declared import Declaration
+from checker.frontend.definitions import matches_file
 from checker.frontend.owners import is_user_function
 from checker.frontend.parameters import Parameter
 from checker.frontend.walker import Origin, Walker
@@ -155,16 +155,10 @@ def parse_exactly(function: Any) -> ast.FunctionDef | None:
     """Return a function's definition, provided that its file still compiles to the code that runs."""
     if not isinstance(function, FunctionType):
         return None
-    code = function.__code__
-    node = source.code_node(code)
-    if not isinstance(node, ast.FunctionDef):
-        return None
-    return node if code in _compile_all(code.co_filename, source.module_text(code.co_filename)) else None
-
-
-@lru_cache(maxsize=64)
-def _compile_all(file: str, text: str) -> frozenset[CodeType]:
-    return frozenset(nested_code(compile(text, file, "exec", dont_inherit=True)))
+    node = source.code_node(function.__code__)
+    return (
+        node if isinstance(node, ast.FunctionDef) and matches_file(function.__code__, refresh=False) else None
+    )
 
 
 def introspects(declaration: Declaration, function: Callable[..., Any]) -> bool:
