@@ -8,6 +8,7 @@ import inspect
 import sys
 from collections.abc import Callable
 from enum import Enum
+from itertools import accumulate
 from types import CellType, FunctionType, ModuleType
 from typing import Any
 
@@ -46,6 +47,11 @@ def free_paths(function: FunctionType) -> list[tuple[str, ...]]:
     """Return the outer names that a function uses, each with the attributes that follow it: `("limits", "MAX")`."""
     references = (use for use in scan(function.__code__).references if use.scope != "import")
     return list(dict.fromkeys((use.name, *use.path) for use in references if use.name != OWN_CLASS))
+
+
+def follow_path(function: FunctionType, path: tuple[str, ...]) -> list[Any]:
+    """Return the value of each prefix of one of the `free_paths`. Once one is MISSING, so are the rest."""
+    return [*accumulate(path[1:], member, initial=lookup(function, path[0]))]
 
 
 def resolve(function: FunctionType, reference: Reference) -> tuple[Any, tuple[str, ...]]:

@@ -28,6 +28,7 @@ from checker.frontend.methods import Method, calls_in, find_method, mangled, nam
 from checker.frontend.owners import is_trusted_module
 from checker.frontend.references import (
     MISSING,
+    follow_path,
     free_paths,
     has_hidden_inputs,
     is_mangled,
@@ -177,13 +178,9 @@ class Footprint(Walker):
                 case ast.Constant(value=str(text)):
                     self.strings.add(text)
         self.walk([function.__defaults__, function.__kwdefaults__], Origin())
-        for name, *path in free_paths(function):
-            value = lookup(function, name)
-            for attribute in path:
-                if member(value, attribute) is MISSING:
-                    break
-                value = member(value, attribute)
-            if me is None or len(path) != 1 or not self._is_method(value):
+        for path in free_paths(function):
+            value = next((each for each in follow_path(function, path)[::-1] if each is not MISSING), MISSING)
+            if me is None or len(path) != 2 or not self._is_method(value):
                 self.walk(value, Origin())
 
     def _is_method(self, value: Any) -> bool:

@@ -11,7 +11,6 @@ import sys
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from importlib.util import find_spec
-from itertools import accumulate
 from types import FunctionType
 from typing import Any
 
@@ -20,7 +19,7 @@ from checker.frontend.classes import unwrap
 from checker.frontend.declared import Declaration
 from checker.frontend.methods import Method, find_method, hands_model_on, steps_of
 from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
-from checker.frontend.references import content, free_paths, lookup, member
+from checker.frontend.references import content, follow_path, free_paths, lookup
 from checker.frontend.walker import Namespace, Origin, Walker
 from checker.lang import source
 from checker.lang.errors import CallError
@@ -58,8 +57,8 @@ class ReachedCode(Walker):
         if is_user_function(function) and (self._with_installed or is_own(function.__code__.co_filename)):
             self.functions.append(function)
             super().visit_function(function, origin)
-            for name, *path in free_paths(function):  # `Base.helper(self)` runs what an override hides
-                inner += filter(unwrap, accumulate(path, member, initial=lookup(function, name)))
+            for path in free_paths(function):  # `Base.helper(self)` runs what an override hides
+                inner += filter(unwrap, follow_path(function, path))
             if isinstance(cls := lookup(function, "__class__"), type):  # and so does `super().helper()`
                 heirs = [each for each in (*self._owners, *self.classes) if cls in each.__mro__] or [cls]
                 for node in source.nodes_in(source.code_node(function.__code__) or ast.Pass(), ast.Attribute):

@@ -13,8 +13,8 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from enum import Enum
 from functools import cached_property
-from itertools import accumulate
 from math import ceil, isfinite
+from types import ModuleType
 from typing import Any
 
 from attrs import frozen
@@ -30,7 +30,7 @@ from checker.frontend.equivalence.variables import list_loads, list_stores, rebu
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import steps_of
 from checker.frontend.processes import has_blocking_process
-from checker.frontend.references import free_paths, lookup, member
+from checker.frontend.references import follow_path, free_paths, lookup
 from checker.frontend.relaxed import marks_of_constants
 from checker.lang import source
 from checker.lang.bounds import SizeOf
@@ -79,10 +79,8 @@ class Routine:
         """Return the globals and closure variables that the function reads, such as `("limits", "MOST")`."""
         values = {}
         for path in free_paths(self.function):
-            chain = [*accumulate(path[1:], member, initial=lookup(self.function, path[0]))]
-            values[path] = next(
-                (v for v in chain if not inspect.ismodule(v) and not inspect.isclass(v)), None
-            )
+            chain = follow_path(self.function, path)
+            values[path] = next((v for v in chain if not isinstance(v, ModuleType | type)), None)
         return values
 
     def with_names_of(self, old: Routine, keywords: Collection[str], constants: Mapping[str, str]) -> Routine:
