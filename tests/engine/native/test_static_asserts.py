@@ -1,4 +1,8 @@
-"""What C and Python disagree on does not compile, and the message names the field; what breaks a rule of the runtime ends."""
+"""Compile-time and runtime assertions in the native engine.
+
+A mismatch between a C struct and its ctypes mirror fails to compile, with a message that names the field. In a
+checked build, violating an invariant of the runtime aborts the process.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +31,7 @@ typedef struct Point { uint64_t x, y; uint32_t z; } Point;
 
 
 def mirror(*fields: tuple[str, Any]) -> type[ctypes.Structure]:
-    """A structure of Python with these fields."""
+    """A ctypes structure with the given fields."""
     return type("Point", (ctypes.Structure,), {"_fields_": list(fields), "__module__": "here"})
 
 
@@ -35,14 +39,13 @@ X, Y, Z = ("x", c_uint64), ("y", c_uint64), ("z", ctypes.c_uint32)
 
 
 def compiled(structure: type[ctypes.Structure], **colours: int) -> None:
-    """Compile the C above with asserts for what Python has."""
+    """Compile the C above with static asserts for a ctypes structure and an enum."""
     numbers: Any = IntEnum("Colour", colours)
     text = C + static_asserts({"Point": structure}, {"COLOUR_": numbers})
     cache.library(text, "point", require_compiler())
 
 
-def test_what_is_the_same_compiles() -> None:
-    """Fields, their sizes, and numbers."""
+def test_matching_declarations_compile() -> None:
     compiled(mirror(X, Y, Z), RED=1, BLUE=2)
 
 
@@ -56,20 +59,18 @@ def test_what_is_the_same_compiles() -> None:
     ids=["moved", "narrower", "missing"],
 )
 def test_a_field_that_differs_is_named(fields: Any, said: str) -> None:
-    """By the compiler, before anything is read."""
     with pytest.raises(CallError) as raised:
         compiled(mirror(*fields))
     assert said in str(raised.value)
 
 
-def test_a_number_that_differs_is_named() -> None:
-    """One of an enumeration."""
+def test_an_enum_value_that_differs_is_named() -> None:
     with pytest.raises(CallError, match="Colour has another BLUE"):
         compiled(mirror(X, Y, Z), RED=1, BLUE=3)
 
 
-def test_every_structure_that_functions_take_has_asserts() -> None:
-    """In the modules that call C: who adds one adds it to the asserts."""
+def test_every_shared_structure_has_static_asserts() -> None:
+    """A structure or enum that is added to the C interface must be added to the asserts too."""
     own = [
         one
         for one in vars(library).values()
@@ -93,8 +94,8 @@ print(len(simulate(model, engine="native", behaviours=20).violated))
 """
 
 
-def test_searches_break_no_rule_of_the_runtime(tmp_path: Path) -> None:
-    """With symmetry and without, in every order, with lassos and refinements."""
+def test_searches_violate_no_runtime_assertion(tmp_path: Path) -> None:
+    """Covers searches with and without symmetry, in every order, and with lassos and refinements."""
     environment = {**os.environ, "CFLAGS": f"{CHECKED} -O1", "QUORATE_CACHE": str(tmp_path)}
     done = subprocess.run(
         [sys.executable, "-c", SEARCHES], env=environment, capture_output=True, text=True, timeout=300
@@ -103,8 +104,8 @@ def test_searches_break_no_rule_of_the_runtime(tmp_path: Path) -> None:
     assert done.stdout.split() == ["0"] * 5
 
 
-def test_a_broken_rule_ends_the_process(tmp_path: Path) -> None:
-    """A runtime that stores a state without asking for room; unchecked builds do not look."""
+def test_a_failed_runtime_assertion_aborts_the_process(tmp_path: Path) -> None:
+    """The runtime is patched to store a state without reserving space. Only checked builds notice."""
     shutil.copytree(RUNTIME.parent, tmp_path / "native", ignore=shutil.ignore_patterns("*.py", "__pycache__"))
     table = tmp_path / "native" / "runtime" / "table.c"
     text = table.read_text(encoding="utf-8")

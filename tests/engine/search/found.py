@@ -1,4 +1,4 @@
-"""Searches as the engines do them, with what they find before anybody judges it."""
+"""Runs an engine's search and returns the raw exploration, before verdicts are computed."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def found(
     meter: Meter | None = None,
     **options: Any,
 ) -> Exploration:
-    """What a search finds; `options` are fields of `CheckOptions`."""
+    """Run a search and return its exploration. `options` are fields of `CheckOptions`."""
     declaration = declare(model)
     selected = declaration.properties if properties else ()
     asked = CheckOptions(search=order, engine=engine, budget=budget or Budget(), **options)

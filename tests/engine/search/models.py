@@ -1,6 +1,6 @@
-"""Three tiny models whose whole state space can be written out: a clock, a graph, an equation.
+"""Three tiny models whose whole state space can be written out: a clock, a graph and an equation.
 
-What they do is plain enough for a test to state every visit and every count in full.
+They are simple enough for a test to list every visited state and every count.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A search that begins with a state that somebody has chosen, as the explorer does: all engines see what follows from it, and no more."""
+"""A search can start from a chosen state, as in the explorer, and then visits only the states reachable from it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ ENGINES = [("python", True), ("python", False), ("native", True), ("native", Fal
 
 
 def reachable(declaration: Declaration, first: Any) -> set[Any]:
-    """Every state that follows from one, found without any search of ours."""
+    """The states reachable from `first`, computed independently of the engines."""
     system, found, waiting = ReferenceSystem(declaration), {first}, [first]
     while waiting:
         for _, _, state in system.successors(waiting.pop()):
@@ -29,7 +29,7 @@ def reachable(declaration: Declaration, first: Any) -> set[Any]:
 
 
 def some_states(declaration: Declaration) -> list[Any]:
-    """An initial state, and states in which the participants differ."""
+    """Three states in which exactly one participant has prepared."""
     everything = reachable(declaration, next(ReferenceSystem(declaration).initial()))
     alone = [s for s in everything if list(s.phase.values()).count(Phase.PREPARED) == 1]
     return sorted(alone, key=repr)[:3]
@@ -41,8 +41,8 @@ def seen(result: Result) -> int:
 
 
 @pytest.mark.parametrize(("engine", "symmetry"), ENGINES)
-def test_a_search_sees_what_follows_from_the_state_and_nothing_else(engine: Any, symmetry: bool) -> None:
-    """With symmetry the states stand for those under other names too, so there are at least as many."""
+def test_a_search_visits_exactly_the_states_reachable_from_the_start(engine: Any, symmetry: bool) -> None:
+    """With symmetry, the orbits also represent renamed states, so the count may be higher."""
     declaration = declare(TwoPhaseCommit())
     for first in some_states(declaration):
         expected = len(reachable(declaration, first))
@@ -51,8 +51,8 @@ def test_a_search_sees_what_follows_from_the_state_and_nothing_else(engine: Any,
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_a_violation_is_shown_from_that_state_on(engine: Any) -> None:
-    """The run begins with the very state, not with one that only looks like it."""
+def test_a_counterexample_starts_in_the_chosen_state(engine: Any) -> None:
+    """It must be that exact state, not a symmetric one."""
     declaration = declare(TwoPhaseCommitDecidesEarly())
     first = some_states(declaration)[-1]
     result = check(evolve(declaration, first=first), engine=engine, deadlock=False)
@@ -61,8 +61,8 @@ def test_a_violation_is_shown_from_that_state_on(engine: Any) -> None:
     assert all(trace.steps[0].state == first for trace in traces)
 
 
-def test_searches_in_one_process_do_not_begin_with_the_states_of_others() -> None:
-    """They share the compiled code, and not where they begin."""
+def test_the_start_state_does_not_leak_into_later_searches() -> None:
+    """The searches share their compiled code."""
     declaration = declare(TwoPhaseCommit())
     whole = seen(check(declaration, engine="native"))
     first = some_states(declaration)[0]

@@ -1,4 +1,4 @@
-"""What a spec does that does not end: it is ended in time, the place is named, and what was found stays found."""
+"""Spec code that never returns is interrupted, its location is reported, and earlier results are kept."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ in_any_thread = pytest.mark.parametrize("run", [in_main_thread, in_other_thread]
 
 
 def stays(value: int) -> int:
-    """Never returns: from the second round on nothing changes."""
+    """Never returns, and repeats its state from the second iteration on."""
     while value < 10:
         value = max(value, 3)
     return value
@@ -187,8 +187,10 @@ ENDLESS = [Begins, Acts, Holds, Inside, Ranges, Hopes, Catches]
 
 @in_any_thread
 @pytest.mark.parametrize("model", ENDLESS, ids=lambda model: model.__name__)
-def test_a_function_that_never_returns_is_a_mistake_with_its_line(model: type[Model[Any]], run: Any) -> None:
-    """Also without any budget."""
+def test_a_function_that_never_returns_is_a_spec_error_with_its_line(
+    model: type[Model[Any]], run: Any
+) -> None:
+    """This is detected even without a time budget."""
     with pytest.raises(SpecError) as caught:
         run(lambda: check(model()))
     problem = caught.value.problem
@@ -207,7 +209,7 @@ class Grows(Steps):
 
 @in_any_thread
 @pytest.mark.parametrize("engine", ["auto", "python"])
-def test_a_function_that_may_return_one_day_is_named_where_time_runs_out(engine: Any, run: Any) -> None:
+def test_a_function_that_is_still_running_at_the_timeout_is_named(engine: Any, run: Any) -> None:
     result = run(lambda: check(Grows(), timeout_s=HOUR, engine=engine))
     assert result.exit_code == 3
     assert result.stopped.startswith(
@@ -217,7 +219,7 @@ def test_a_function_that_may_return_one_day_is_named_where_time_runs_out(engine:
     assert result["comes_to_two"].verdict.evidence is Evidence.BOUNDED
 
 
-def test_simulations_end_too() -> None:
+def test_a_stuck_simulation_times_out_too() -> None:
     result = simulate(Grows(), timeout_s=HOUR)
     assert "in `ticks`" in (result.stopped or "")
     assert (result.states.distinct, result.states.depth) == (4, 4)
@@ -306,14 +308,14 @@ class Recurs(Steps):
         return self.ticks(s)
 
 
-def test_endless_recursion_has_a_place() -> None:
+def test_endless_recursion_is_reported_with_a_location() -> None:
     with pytest.raises(SpecError, match="RecursionError") as caught:
         check(Recurs())
     assert caught.value.problem.at is not None
     assert caught.value.problem.at.file == __file__
 
 
-# -- which calls are said to last for ever --
+# -- which calls are reported as endless --
 
 
 def turns() -> None:
@@ -482,7 +484,7 @@ def filters() -> list[None]:
     "function",
     [turns, waits, waits_within, spins, discards_the_result, scans, sleeps, starts_late, names_types],
 )
-def test_a_loop_that_repeats_its_state_never_ends(function: Callable[[], None], run: Any) -> None:
+def test_a_loop_that_repeats_its_state_is_reported_as_endless(function: Callable[[], None], run: Any) -> None:
     with pytest.raises(SpecError) as caught:
         run(lambda: Watchdog().run(function))
     assert caught.value.problem.code == "spec/never-returns"
@@ -496,7 +498,7 @@ def test_a_loop_that_repeats_its_state_never_ends(function: Callable[[], None], 
     ],
 )  # fmt: skip
 def test_a_loop_that_may_end_is_not_called_endless(function: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What changes may be in an iterator, in a closure, or outside the function.  Time is up after 500 traced events."""
+    """The changing value may be in an iterator, a closure or a global. Time runs out after 500 traced events."""
     events = itertools.count()
 
     def is_active(detector: endless.LoopDetector) -> bool:
@@ -531,8 +533,8 @@ def test_a_slow_function_runs_once_and_returns_its_result(run: Any) -> None:
 
 
 @in_any_thread
-def test_nothing_is_raised_after_the_end(run: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The work ends at about the moment at which it is interrupted."""
+def test_no_interruption_is_raised_after_the_call_returns(run: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The call returns at about the moment when the watchdog interrupts it."""
     monkeypatch.setattr(watchdog, "LOOK_EVERY_S", 0.0002)
     monkeypatch.setattr(watchdog, "CALL_S", 0.0)
 
@@ -585,7 +587,7 @@ def test_garbage_collections_in_the_timer_thread_do_not_crash_the_interpreter(tm
     assert (done.returncode, done.stdout, done.stderr) == (0, "done\ndone\n", "")
 
 
-def test_what_runs_out_elsewhere_has_its_own_reason() -> None:
+def test_another_exhausted_budget_keeps_its_own_reason() -> None:
     def spends() -> None:
         raise OutOfBudget("the money ran out")
 
@@ -594,10 +596,10 @@ def test_what_runs_out_elsewhere_has_its_own_reason() -> None:
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_a_violation_stays_though_its_behaviour_cannot_be_found_again(
+def test_a_violation_is_reported_even_if_its_trace_cannot_be_rebuilt(
     engine: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The way to a state is looked for with functions of the spec, which may take long."""
+    """Rebuilding a trace calls the spec's functions, which may hang."""
     asked: list[bool] = []
 
     def looks(*_: Any) -> int:

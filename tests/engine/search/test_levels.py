@@ -1,4 +1,4 @@
-"""How far a search came: states at each depth, and the depth up to which nothing is missing."""
+"""The number of states at each depth, and the depth up to which a search is complete."""
 
 from __future__ import annotations
 
@@ -17,12 +17,11 @@ LEVELS = (1, 5, 10, 12, 11, 9, 6, 2)
 
 
 def whole() -> Exploration:
-    """A search that comes to its end."""
+    """Run a search to completion."""
     return found(TwoPhaseCommit(rms=2), symmetry=False)
 
 
-def test_a_complete_search_knows_every_level() -> None:
-    """As many states as there are, and all depths."""
+def test_a_complete_search_counts_every_level() -> None:
     seen = whole()
     assert seen.levels == LEVELS
     assert sum(seen.levels) == seen.distinct
@@ -30,8 +29,8 @@ def test_a_complete_search_knows_every_level() -> None:
 
 
 @pytest.mark.parametrize("most", [1, 2, 6, 7, 16, 40, 55])
-def test_a_budget_of_states_leaves_the_levels_before_it(most: int) -> None:
-    """The last level is the one that was cut; those before it are those of the whole search."""
+def test_a_state_budget_truncates_only_the_last_level(most: int) -> None:
+    """The earlier levels match those of the complete search."""
     seen = found(TwoPhaseCommit(rms=2), symmetry=False, budget=Budget(max_states=most))
     assert seen.stopped is not None
     assert sum(seen.levels) == most
@@ -47,8 +46,8 @@ def test_a_depth_budget_completes_its_last_level(deepest: int) -> None:
     assert (seen.levels, seen.complete_depth) == (LEVELS[:deepest], deepest)
 
 
-def test_a_search_that_is_cut_among_the_initial_states_has_completed_nothing() -> None:
-    """Ten of a hundred were found."""
+def test_a_search_stopped_among_the_initial_states_has_no_complete_level() -> None:
+    """Only ten of the hundred initial states were found."""
     seen = found(Clock(hours=100), budget=Budget(max_states=10))
     assert (seen.levels, seen.complete_depth) == ((10,), 0)
 
@@ -62,8 +61,7 @@ def test_a_violation_completes_the_level_that_shows_it() -> None:
     assert seen.levels == all_levels[:deepest]
 
 
-def test_an_interruption_says_how_far_it_came() -> None:
-    """Whoever stops a search knows what it has shown."""
+def test_an_interrupted_search_reports_its_complete_depth() -> None:
     asked = iter([False] * 3)
     meter = Meter(Budget(), stopped=lambda: next(asked, True))
     meter.CHECK_EVERY_S = 0
@@ -82,7 +80,7 @@ def test_states_beyond_the_boundary_belong_to_no_level() -> None:
     assert (nowhere.levels, nowhere.complete_depth) == ((), 0)
 
 
-def test_a_depth_first_search_knows_neither() -> None:
-    """It meets states on paths that are longer than need be."""
+def test_a_depth_first_search_reports_no_levels() -> None:
+    """It may reach a state by a path that is not the shortest."""
     seen = found(TwoPhaseCommit(rms=2), symmetry=False, order="dfs")
     assert (seen.levels, seen.complete_depth) == ((), 0)

@@ -396,7 +396,7 @@ class Spec(Model[State]):
 """
 
 
-def test_source_that_was_edited_after_the_import_is_not_believed(tmp_path):
+def test_source_that_was_edited_after_the_import_is_not_trusted(tmp_path):
     model = load(EDITED, tmp_path).Spec()
     (file,) = tmp_path.glob("*.py")
     file.write_text(file.read_text().replace("self.damage(s)", "pass"))

@@ -1,4 +1,4 @@
-"""A process that gets no more memory says what it has found until then, and blames neither the spec nor itself."""
+"""If the process runs out of memory, it reports its partial results instead of a spec error or an internal error."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class Growing(Model[Held]):
 
 
 def test_a_search_reports_what_it_has_found() -> None:
-    """No option of ours raises what the system allows, so none is named."""
+    """The report does not suggest `--memory`, since that cannot raise the system's limit."""
     found = check(Growing())
     assert (found.stopped, found.exit_code) == (NO_MEMORY, 3)
     assert found.states is not None
@@ -50,15 +50,15 @@ def test_a_search_reports_what_it_has_found() -> None:
     assert "--memory" not in render_brief(found)
 
 
-def test_random_behaviours_end_as_well() -> None:
-    """Nothing is said of the action, which is innocent."""
+def test_a_simulation_stops_too() -> None:
+    """The action that happened to be running is not blamed."""
     found = simulate(Growing(), behaviours=3)
     assert found.stopped == NO_MEMORY
     assert found.exit_code == 3
 
 
-def test_generated_code_without_memory_is_no_fault_of_ours(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A container may allow less than a search begins with."""
+def test_a_native_search_without_memory_is_not_an_internal_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A container may allow less memory than a search allocates at the start."""
 
     def refused(*_: object) -> None:
         raise MemoryError
@@ -68,8 +68,7 @@ def test_generated_code_without_memory_is_no_fault_of_ours(monkeypatch: pytest.M
     assert (found.stopped, found.exit_code) == (NO_MEMORY, 3)
 
 
-def test_where_nothing_was_begun_that_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Even a report needs some memory."""
+def test_running_out_of_memory_without_any_result_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
 
     def refused(*_: object) -> None:
         raise MemoryError

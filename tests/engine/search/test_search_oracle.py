@@ -1,4 +1,4 @@
-"""The search against a twenty-line explorer that does the same thing in the plainest way."""
+"""The search against a naive twenty-line explorer."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ class Explored:
 
 
 def search(graph: Graph, order: Order, *properties: str) -> ExhaustiveSearch:
-    """A search to the end, with the named properties."""
+    """Set up an exhaustive search for the named properties."""
     declaration = declare(graph)
     system = ReferenceSystem(declaration)
     selected = [prop for prop in declaration.properties if prop.name in properties]
@@ -81,7 +81,7 @@ def search(graph: Graph, order: Order, *properties: str) -> ExhaustiveSearch:
 @given(graphs())
 @settings(max_examples=300, deadline=None)
 def test_breadth_first_agrees_with_the_oracle(graph: Graph) -> None:
-    """The same states in the same levels, and the same numbers."""
+    """The states, their levels and all counts match."""
     oracle, run = Explored(graph), search(graph, "bfs", DEADLOCK)
     found = run.run()
     assert {s.vertex: depth for s, depth in zip(run.states, run._depths, strict=True)} == oracle.levels
@@ -98,7 +98,7 @@ def test_breadth_first_agrees_with_the_oracle(graph: Graph) -> None:
 @given(graphs())
 @settings(max_examples=300, deadline=None)
 def test_depth_first_agrees_with_the_oracle(graph: Graph) -> None:
-    """Another order, the same states and the same number generated."""
+    """The order differs, but the states and the number of generated states match."""
     oracle, run = Explored(graph), search(graph, "dfs")
     found = run.run()
     assert {s.vertex for s in run.states} == set(oracle.levels)
@@ -110,7 +110,7 @@ def test_depth_first_agrees_with_the_oracle(graph: Graph) -> None:
 @given(graphs())
 @settings(max_examples=300, deadline=None)
 def test_the_counterexample_is_a_shortest_path_of_the_graph(graph: Graph) -> None:
-    """Breadth first finds a violation exactly where there is one, by a path of minimal length."""
+    """Breadth-first search finds a violation exactly if there is one."""
     oracle = Explored(graph)
     result = check(graph, properties=["avoids_the_forbidden"])["avoids_the_forbidden"]
     assert (result.verdict.evidence is Evidence.VIOLATED) == bool(oracle.forbidden_at)
@@ -125,7 +125,7 @@ def test_the_counterexample_is_a_shortest_path_of_the_graph(graph: Graph) -> Non
 @given(graphs(), st.sampled_from(["bfs", "dfs"]))
 @settings(max_examples=300, deadline=None)
 def test_deadlocks_are_those_of_the_oracle(graph: Graph, order: Order) -> None:
-    """A state without successors that is no end is a deadlock; one behind a wall is not looked at."""
+    """A state without successors is a deadlock unless it is final or beyond the boundary."""
     oracle = Explored(graph)
     found = search(graph, order, DEADLOCK).run()
     assert bool(found.violations) == bool(oracle.deadlocks)
@@ -135,8 +135,8 @@ def test_deadlocks_are_those_of_the_oracle(graph: Graph, order: Order) -> None:
 
 @given(graphs(), st.integers(0, 5))
 @settings(max_examples=150, deadline=None)
-def test_a_seed_changes_no_number(graph: Graph, seed: int) -> None:
-    """With another order of witnesses the counts and the length of a counterexample stay."""
+def test_a_seed_changes_no_count(graph: Graph, seed: int) -> None:
+    """The length of a counterexample is unchanged too."""
     plain, seeded = (check(graph, keep_going=True, seed=s) for s in (None, seed))
     assert plain.states == seeded.states
     assert plain.bounds_reached == () or seeded.bounds_reached != ()
@@ -170,7 +170,7 @@ def _under(hash_seed: str, **environment: str) -> str:
 
 
 def test_results_do_not_depend_on_the_hash_seed() -> None:
-    """Counts, explanations and traces are the same letter by letter in every process."""
+    """Counts, explanations and traces are identical in every process."""
     first = _under("1")
     assert "rm_chooses_to_abort" in first
     assert [_under("2"), _under("3")] == [first, first]
@@ -178,7 +178,7 @@ def test_results_do_not_depend_on_the_hash_seed() -> None:
 
 @pytest.mark.parametrize("order", ["bfs", "dfs"])
 def test_two_searches_in_one_process_are_equal(order: Order) -> None:
-    """What one search has cached changes nothing for the next."""
+    """Caches filled by one search must not affect the next."""
     graph = Graph(edges=((0, 1), (1, 2), (2, 0), (0, 3)), starts=(0, 2))
     results: list[Any] = [check(graph, search=order) for _ in range(2)]
     assert results[0].states == results[1].states

@@ -1,4 +1,4 @@
-"""Random behaviours: reproducible by seed, honest about being samples, as strict as a search."""
+"""Simulation is reproducible by seed, reports its results as samples, and checks a spec as strictly as a search."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class TextFirst(Text):
 
 
 def shown(result: Result) -> Any:
-    """All of a result but the time it took."""
+    """The parts of a result that do not depend on timing."""
     return (
         result.states,
         result.actions,
@@ -61,15 +61,14 @@ def shown(result: Result) -> Any:
 
 
 def test_the_same_seed_gives_the_same_behaviours() -> None:
-    """Two runs agree in everything but the seconds; another seed walks elsewhere."""
+    """A different seed gives different behaviours."""
     model = TwoPhaseCommitUnilateralAbort(rms=3)
     first, second, other = (simulate(model, seed=seed, behaviours=500) for seed in (7, 7, 8))
     assert shown(first) == shown(second)
     assert first.states != other.states
 
 
-def test_a_violation_that_is_found_is_violated() -> None:
-    """A sample is enough to refute, with the walk as the trace."""
+def test_a_sampled_violation_is_conclusive() -> None:
     model = TwoPhaseCommitUnilateralAbort(rms=2)
     result = simulate(model, behaviours=1000, depth=30, properties=["consistency"])
     assert result["consistency"].verdict.evidence is Evidence.VIOLATED
@@ -78,14 +77,14 @@ def test_a_violation_that_is_found_is_violated() -> None:
 
 
 def test_a_sample_never_says_that_a_property_holds() -> None:
-    """What no walk refutes is `sampled`, and the exit code is that of an inconclusive run."""
+    """A property without a counterexample is `sampled`, and the exit code is that of an inconclusive run."""
     result = simulate(TwoPhaseCommit(rms=2), behaviours=50)
     assert result["consistency"].verdict.evidence is Evidence.SAMPLED
     assert not result["consistency"].holds
     assert result.exit_code == 3
 
 
-def test_walks_have_at_most_so_many_states() -> None:
+def test_depth_limits_the_states_of_a_behaviour() -> None:
     """Depth 5 is the initial state and four steps."""
     result = simulate(Clock(), behaviours=3, depth=5)
     assert result.states.depth == 5
@@ -93,14 +92,13 @@ def test_walks_have_at_most_so_many_states() -> None:
 
 
 def test_a_budget_ends_a_simulation() -> None:
-    """Time that runs out is unknown, not sampled."""
+    """After a timeout, the verdict is unknown rather than sampled."""
     result = simulate(Clock(), behaviours=10**9, timeout_s=0.2)
     assert result.stopped == "the time budget of 0.2 s ran out"
     assert result["deadlock_freedom"].verdict.evidence is Evidence.UNKNOWN
 
 
-def test_a_deadlock_is_found_and_a_final_state_is_none() -> None:
-    """A walk that cannot go on is a deadlock, unless it may end there."""
+def test_a_state_without_successors_is_a_deadlock_unless_it_is_final() -> None:
     edges = ((0, 1),)
     stuck = simulate(Graph(edges=edges, ends=frozenset()), behaviours=1)
     assert stuck["deadlock_freedom"].verdict.evidence is Evidence.VIOLATED
@@ -117,7 +115,6 @@ def test_a_bound_is_reported_and_ends_a_walk() -> None:
 
 
 def test_an_initial_state_outside_the_boundary_is_checked_too() -> None:
-    """A model that starts outside is not sampled on nothing."""
     graph = Graph(edges=((0, 1),), walls=frozenset({0}), forbidden=frozenset({0}))
     result = simulate(graph, behaviours=5)
     assert result["avoids_the_forbidden"].verdict.evidence is Evidence.VIOLATED
@@ -130,8 +127,7 @@ def test_an_initial_state_outside_the_boundary_is_checked_too() -> None:
     ("model", "code"),
     [(Text(), "state/wrong-type"), (List(), "state/mutable"), (TextFirst(), "state/wrong-type")],
 )
-def test_a_value_of_the_wrong_type_is_a_mistake(model: Model[Any], code: str) -> None:
-    """A simulation trusts a spec no more than a search does."""
+def test_a_value_of_the_wrong_type_is_a_spec_error(model: Model[Any], code: str) -> None:
     with pytest.raises(SpecError) as raised:
         simulate(model)
     assert raised.value.problem.code == code

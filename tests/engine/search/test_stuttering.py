@@ -1,4 +1,4 @@
-"""States that every step leads back to: counted, with the way there, and told in a sentence."""
+"""States in which every step stutters are counted and reported, with a path to the first one."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from tests.engine.search.waiting import Polling, PollingAndLeaving, PollingWhile
 
 @pytest.mark.parametrize("order", ["bfs", "dfs"])
 @pytest.mark.parametrize("symmetry", [True, False], ids=["symmetry", "whole"])
-def test_a_state_that_is_only_polled_is_no_deadlock_and_is_told(order: Any, symmetry: bool) -> None:
-    """A crash beyond the budget does not lead away from it either."""
+def test_a_state_that_only_polls_is_reported_but_is_no_deadlock(order: Any, symmetry: bool) -> None:
+    """A crash beyond the fault budget does not count as leaving the state."""
     seen = found(Polling(crashes=1), order=order, symmetry=symmetry)
     assert seen.violations == ()
     assert seen.stuttering is not None
@@ -26,8 +26,7 @@ def test_a_state_that_is_only_polled_is_no_deadlock_and_is_told(order: Any, symm
     assert sorted(seen.stuttering.way) == ["asks(c1)", "asks(c2)", "crashes_once_more()"]
 
 
-def test_the_same_orbit_is_not_the_same_state() -> None:
-    """Two vertices that only lead to each other are left by every step."""
+def test_a_cycle_between_two_states_is_not_stuttering() -> None:
     everywhere = frozenset(range(16))
     assert found(Graph(edges=((0, 1), (1, 0)), ends=frozenset())).stuttering is None
     there = found(Graph(edges=((0, 1), (1, 1), (1, 1)), ends=frozenset())).stuttering
@@ -35,31 +34,28 @@ def test_the_same_orbit_is_not_the_same_state() -> None:
     assert found(Graph(edges=((0, 1), (1, 1)), ends=everywhere)).stuttering is None
 
 
-def test_where_a_behaviour_may_end_it_may_wait() -> None:
-    """A final state is meant to be the last."""
+def test_a_final_state_may_stutter() -> None:
     assert found(PollingAndLeaving()).stuttering is None
 
 
-def test_what_lies_beyond_the_bounds_may_be_a_way_on() -> None:
-    """Nothing is said of a state that only a bound keeps from going on: the bound is told."""
+def test_a_state_with_a_step_beyond_the_bounds_is_not_reported() -> None:
+    """The bound is reported instead."""
     assert found(PollingWhileItLasts()).stuttering is None
     walled = Graph(edges=((0, 0), (0, 1)), walls=frozenset({1}), ends=frozenset())
     assert found(walled).stuttering is None
 
 
-def test_a_step_that_repeats_what_was_done_is_how_a_protocol_ends() -> None:
-    """Two-phase commit has no final states: its temporal property says what progress it must make."""
+def test_a_protocol_with_temporal_properties_may_end_by_stuttering() -> None:
+    """Two-phase commit has no final states. Its temporal property specifies the progress that it must make."""
     seen = found(TwoPhaseCommit(rms=2))
     assert (seen.complete, seen.violations, seen.stuttering) == (True, (), None)
 
 
-def test_nothing_is_said_where_deadlocks_are_not_looked_for() -> None:
-    """Who does not mind a deadlock does not mind this."""
+def test_nothing_is_reported_if_deadlock_checking_is_off() -> None:
     assert found(Polling(), deadlock=False).stuttering is None
 
 
-def test_a_deadlock_beside_such_a_state_is_found() -> None:
-    """The one does not hide the other."""
+def test_a_stuttering_state_does_not_hide_a_deadlock() -> None:
     seen = found(Graph(edges=((0, 1), (0, 2), (2, 2)), ends=frozenset()), keep_going=True)
     assert [violation.behaviour[-1].state.vertex for violation in seen.violations] == [1]
     assert seen.stuttering == Stuttering(1, ("walk",), 2, ("walk(to=2)",))
@@ -85,8 +81,8 @@ def test_a_deadlock_beside_such_a_state_is_found() -> None:
         ),
     ],
 )
-def test_the_sentence_says_where_and_what_to_write(stuttering: Stuttering, begins: str, reached: str) -> None:
-    """How many, by which actions, how the first is reached, and both ways out of the doubt."""
+def test_the_message_gives_the_path_and_both_fixes(stuttering: Stuttering, begins: str, reached: str) -> None:
+    """It gives the count, the actions and the path, and suggests `return None` or `@final`."""
     (told,) = hidden_deadlocks(stuttering, "`{}`".format)
     assert told.startswith(begins)
     assert reached in told

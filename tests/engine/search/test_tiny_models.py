@@ -27,7 +27,7 @@ def visited(model: Model[Any], order: Order) -> list[Any]:
 
 
 def test_the_clock_starts_anywhere_and_runs_for_ever() -> None:
-    """Each hour is an initial state; each tick leads to an hour that is known."""
+    """Each hour is an initial state, so no tick finds a new state."""
     result = check(Clock(hours=3))
     assert visited(Clock(hours=3), "bfs") == [Hand(0), Hand(1), Hand(2)]
     assert result.states == Counts(distinct=3, generated=6, depth=1)
@@ -46,7 +46,7 @@ def test_breadth_first_visits_a_graph_level_by_level() -> None:
 
 
 def test_depth_first_visits_a_graph_from_the_last_successor() -> None:
-    """The state that was found last is expanded first; the counts but for the depth are the same."""
+    """The state that was found last is expanded first."""
     result = check(DIAMOND, search="dfs")
     assert visited(DIAMOND, "dfs") == [At(0), At(1), At(2), At(3), At(4)]
     long = Graph(edges=((0, 1), (0, 2), (2, 3), (3, 4), (4, 5), (1, 6)))
@@ -56,14 +56,14 @@ def test_depth_first_visits_a_graph_from_the_last_successor() -> None:
 
 
 def test_an_edge_that_is_given_twice_is_generated_twice() -> None:
-    """Every witness is one transition, also one that leads where another did, or nowhere new."""
+    """Every choice of arguments counts as a transition, even if its successor is a duplicate."""
     result = check(Graph(edges=((0, 1), (0, 1), (1, 1))))
     assert result.states == Counts(distinct=2, generated=4, depth=2)
     assert result.actions == (ActionResult("walk", taken=3, added=1),)
 
 
 def test_repeated_initial_states_are_generated_and_stored_once() -> None:
-    """Three starts at two places are three generated and two distinct states."""
+    """Three initial states, two of them equal, count as three generated and two distinct."""
     result = check(Graph(edges=((0, 1),), starts=(1, 0, 1)))
     assert result.states == Counts(distinct=2, generated=4, depth=1)
     assert visited(Graph(starts=(1, 0, 1)), "bfs") == [At(1), At(0)]
@@ -94,9 +94,8 @@ def test_the_equation_without_a_solution_is_searched_to_the_end() -> None:
     assert result.exit_code == 0
 
 
-def test_the_first_visits_of_the_equation() -> None:
-    """Breadth first goes along the diagonals and ends with a whole one; depth first takes the last action
-    as far as it goes."""
+def test_visit_order_of_the_equation() -> None:
+    """Breadth-first search visits whole diagonals. Depth-first search follows the last action as far as it can."""
     breadth = visited(LinearEquation(a=2, b=10, c=14), "bfs")
     assert [(s.x, s.y) for s in breadth] == [
         (0, 0), (1, 0), (0, 1), (2, 0), (1, 1), (0, 2), (3, 0), (2, 1), (1, 2), (0, 3),

@@ -1,4 +1,4 @@
-"""Which steps keep a behaviour going: a fault that the bounds rule out does not."""
+"""Which steps prevent a deadlock. A fault that the bounds rule out does not."""
 
 from __future__ import annotations
 
@@ -18,8 +18,10 @@ from tests.engine.search.waiting import Unanswered, UnansweredAndUnmarked, Unans
 @pytest.mark.parametrize("order", ["bfs", "dfs"])
 @pytest.mark.parametrize("symmetry", [True, False], ids=["symmetry", "whole"])
 @pytest.mark.parametrize("crashes", [0, 2])
-def test_a_crash_beyond_the_budget_is_no_way_out(order: Any, symmetry: bool, crashes: int) -> None:
-    """The clients are stuck once no crash is left, and the bound is reported as it was."""
+def test_a_crash_beyond_the_budget_does_not_prevent_a_deadlock(
+    order: Any, symmetry: bool, crashes: int
+) -> None:
+    """The clients are stuck once the crash budget is used up. The bound is still reported."""
     seen = found(Unanswered(crashes=crashes), order=order, symmetry=symmetry)
     (violation,) = seen.violations
     last = violation.behaviour[-1].state
@@ -29,13 +31,13 @@ def test_a_crash_beyond_the_budget_is_no_way_out(order: Any, symmetry: bool, cra
     assert [(bound.kind, bound.bound.split(":")[0]) for bound in seen.bounds] == [("type", "crashed")]
 
 
-def test_a_crash_within_the_budget_is_a_way_out() -> None:
-    """It leads somewhere, so no state before the last crash is a deadlock."""
+def test_a_crash_within_the_budget_prevents_a_deadlock() -> None:
+    """No state before the last crash is a deadlock."""
     (violation,) = found(Unanswered(crashes=2), keep_going=True).violations
     assert violation.behaviour[-1].state.crashed == 2
 
 
-def test_any_other_action_beyond_the_bounds_is_a_way_out() -> None:
+def test_any_other_action_beyond_the_bounds_prevents_a_deadlock() -> None:
     """The protocol could take it, as in TLA+."""
     seen = found(UnansweredAndUnmarked())
     assert (seen.violations, seen.complete) == ((), True)
@@ -43,7 +45,7 @@ def test_any_other_action_beyond_the_bounds_is_a_way_out() -> None:
 
 @pytest.mark.parametrize("most", [0, 1])
 def test_a_boundary_rules_a_fault_out_as_well(most: int) -> None:
-    """It is the other way to say how many there are."""
+    """A boundary is the other way to limit the number of faults."""
     seen = found(UnansweredBehindABoundary(most=most))
     (violation,) = seen.violations
     assert violation.depth == 1 + 2 + most
@@ -51,7 +53,7 @@ def test_a_boundary_rules_a_fault_out_as_well(most: int) -> None:
 
 
 def test_a_result_shows_the_deadlock_within_bounds() -> None:
-    """The verdict, with a trace to a state that is one by the shared definition."""
+    """Only the last state of the trace satisfies `is_deadlock`."""
     result = check(Unanswered())["deadlock_freedom"]
     assert result.verdict.evidence is Evidence.VIOLATED
     assert result.trace is not None

@@ -1,7 +1,7 @@
-"""Small models in which something waits for ever: stuck, or kept busy by steps that change nothing.
+"""Small models that wait forever, either deadlocked or taking only stuttering steps.
 
-`wide` is a number by which values are multiplied on the way; from 10**10 on generated code has no room for
-them, and leaves the action, or the question whether the protocol may end, to CPython.
+Intermediate values are multiplied by `wide`. From 10**10 on they overflow in generated code, so the action or the
+final-state predicate escapes to CPython.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Small models for symmetry: one whose rules a test chooses, and one that breaks the law as told."""
+"""Small models for symmetry: one with rules that a test chooses, and one with a selectable asymmetry."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A spec that tells members of a sort apart is told so, wherever it does; one that does not never is."""
+"""The runtime symmetry validator reports every spec that distinguishes members of a sort, and no other."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class World:
 
 @pytest.fixture(autouse=True)
 def nothing_seen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The law is the second net: here nothing is seen of who names members, which comes first."""
+    """Disable the static analysis that normally catches named members first, so that the validator is tested."""
     monkeypatch.setattr(reduction, "find_named_sorts", lambda *_: {})
 
 
@@ -63,8 +63,8 @@ def breaches(monkeypatch):
 
 
 @pytest.mark.parametrize(("flaw", "culprit"), FLAWS)
-def test_a_breach_names_its_culprit(flaw: Flaw, culprit: str, breaches) -> None:
-    """Whoever names a member is named, at the place where it is defined, with two peers exchanged."""
+def test_an_asymmetry_names_the_function_that_causes_it(flaw: Flaw, culprit: str, breaches) -> None:
+    """The error points at the function's definition and shows a swap of two peers."""
     result, unreduced = (check(Waiting(flaw=flaw), keep_going=True, symmetry=each) for each in (True, False))
     assert (result.symmetry, result.states, result.verdict) == (None, unreduced.states, unreduced.verdict)
     assert any(note.code is NoteCode.NO_SYMMETRY and f"`{culprit}`" in note for note in result.notes)
@@ -77,8 +77,7 @@ def test_a_breach_names_its_culprit(flaw: Flaw, culprit: str, breaches) -> None:
 
 
 @pytest.mark.parametrize(("flaw", "culprit"), FLAWS)
-def test_without_symmetry_nothing_is_asked_of_the_spec(flaw: Flaw, culprit: str) -> None:
-    """Such a spec is checked as it stands."""
+def test_without_symmetry_an_asymmetric_spec_is_accepted(flaw: Flaw, culprit: str) -> None:
     result = check(Waiting(flaw=flaw), keep_going=True, symmetry=False)
     assert result.symmetry is None
     assert result.states.represented is None
@@ -87,14 +86,14 @@ def test_without_symmetry_nothing_is_asked_of_the_spec(flaw: Flaw, culprit: str)
     }  # fmt: skip
 
 
-def test_a_property_that_is_not_asked_breaks_nothing() -> None:
-    """Only what the search relies on is checked."""
+def test_an_unselected_asymmetric_property_is_ignored() -> None:
+    """Only what the search relies on is validated."""
     result = check(Waiting(flaw=Flaw.PROPERTY), properties=["all_are_there"])
     assert result.holds
 
 
-def test_a_spec_without_flaw_keeps_the_law() -> None:
-    """All states are checked where there are few, and nothing is found."""
+def test_a_symmetric_spec_passes_validation() -> None:
+    """In a small model, every state is validated."""
     result = check(Waiting())
     assert result.holds
     assert result.symmetry is not None
@@ -103,14 +102,14 @@ def test_a_spec_without_flaw_keeps_the_law() -> None:
 
 
 @pytest.mark.parametrize("flaw", [Flaw.ACTION, Flaw.STEP, Flaw.INITIAL, Flaw.PROPERTY])
-def test_a_breach_as_a_reader_sees_it(flaw: Flaw, golden: Golden, breaches) -> None:
-    """The law, the state, the permutation, what differs, and what to write instead."""
+def test_asymmetry_reports_match_the_golden_files(flaw: Flaw, golden: Golden, breaches) -> None:
+    """A report shows the rule, the state, the permutation, the difference and a suggested fix."""
     check(Waiting(flaw=flaw), keep_going=True)
     golden(f"symmetry/{flaw.value}.txt", render_error(breaches[0]))
 
 
 def test_later_states_are_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The first ones all, then one in so many."""
+    """The first VALIDATE_FIRST states are all validated, and after that one in every SAMPLE_INTERVAL."""
     monkeypatch.setattr(reduction, "VALIDATE_FIRST", 5)
     monkeypatch.setattr(reduction, "SAMPLE_INTERVAL", 10)
     rules = ((0, 0, 1, 1), (1, 0, 2, 0), (2, 1, 0, 2), (1, 1, 1, 1))
@@ -119,8 +118,8 @@ def test_later_states_are_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
     assert result.symmetry.samples == 5 + result.states.distinct // 10
 
 
-def test_a_breach_that_no_sample_met_gives_no_false_behaviour(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A path through orbits that nothing follows is never reported as a trace."""
+def test_an_asymmetry_that_sampling_misses_gives_no_spurious_trace(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A path through orbits that no real behaviour follows is never reported."""
     monkeypatch.setattr(reduction, "VALIDATE_FIRST", 0)
     monkeypatch.setattr(reduction, "SAMPLE_INTERVAL", 10**9)
     for gate in (1, 2, 3):
@@ -131,8 +130,8 @@ def test_a_breach_that_no_sample_met_gives_no_false_behaviour(monkeypatch: pytes
 # -- constants --
 
 
-def test_a_constant_that_names_a_member_takes_its_sort_out() -> None:
-    """No symmetry over that sort, and a note that says why."""
+def test_a_constant_that_names_a_member_disables_symmetry_for_its_sort() -> None:
+    """A note gives the reason."""
     result = check(Waiting(favourite=Peer(2)))
     assert result.symmetry is None
     assert result.states.distinct == 8
@@ -142,22 +141,20 @@ def test_a_constant_that_names_a_member_takes_its_sort_out() -> None:
     )
 
 
-def test_a_constant_that_treats_all_alike_leaves_the_symmetry() -> None:
-    """All pairs stay all pairs, whoever is exchanged."""
+def test_a_symmetric_constant_keeps_the_symmetry() -> None:
+    """The set of all pairs is invariant under every permutation."""
     pairs = frozenset(frozenset(pair) for pair in combinations([Peer(1), Peer(2), Peer(3)], 2))
     assert check(Waiting(pairs=pairs)).states.distinct == 4
     assert check(Waiting(pairs=pairs - {frozenset({Peer(1), Peer(2)})})).states.distinct == 8
 
 
-def test_a_sort_of_one_has_nothing_to_exchange() -> None:
-    """No symmetry, and nothing is said."""
+def test_a_sort_with_one_member_has_no_symmetry_and_no_note() -> None:
     result = check(Waiting(peers=1))
     assert (result.symmetry, result.states.represented) == (None, None)
     assert not any("symmetry" in note for note in result.notes)
 
 
-def test_of_a_long_state_only_what_differs_is_shown(monkeypatch: pytest.MonkeyPatch, breaches) -> None:
-    """What is the same in both states is left out."""
+def test_only_the_differences_of_a_long_state_are_shown(monkeypatch: pytest.MonkeyPatch, breaches) -> None:
     monkeypatch.setattr(validation, "MAX_STATE_LENGTH", 5)
     check(Waiting(flaw=Flaw.PROPERTY), keep_going=True)
     assert breaches[-1].problem.notes == (
@@ -172,7 +169,7 @@ def test_of_a_long_state_only_what_differs_is_shown(monkeypatch: pytest.MonkeyPa
     )
 
 
-def test_a_field_deep_inside_is_named_with_both_values() -> None:
+def test_a_nested_field_is_named_with_both_values() -> None:
     """A world holds the states of all nodes, and one of them has voted."""
     idle = Record(0, None)
     world = Map({peer: Map({0: idle, 1: idle}) for peer in (Peer(1), Peer(2))})

@@ -1,4 +1,4 @@
-"""What names a member takes its sort out of the symmetry, however the member is named; all else leaves it in."""
+"""Symmetry is disabled for a sort if the spec names one of its members in any way, and is kept otherwise."""
 
 from __future__ import annotations
 
@@ -275,7 +275,7 @@ HARMLESS = {
 
 @pytest.fixture
 def model(tmp_path: Path) -> Callable[..., Model[Any]]:
-    """Makes a model with more in its class than clients that climb."""
+    """A factory that adds the given source to the class body of the `Climb` model."""
 
     def made(body: str, name: str = "Climb") -> Model[Any]:
         path = tmp_path / f"climb_{len(sys.modules)}.py"
@@ -293,12 +293,12 @@ def model(tmp_path: Path) -> Callable[..., Model[Any]]:
 
 
 def verdicts(result: Result) -> dict[str, str]:
-    """What was found out about each property."""
+    """The verdict of each property."""
     return {prop.name: str(prop.verdict) for prop in result.properties}
 
 
 def assert_told_apart(model: Model[Any]) -> str:
-    """There is no symmetry, a note says why, and the verdicts are those without; returns the note."""
+    """Assert that symmetry is off and that the verdicts match an unreduced search. Return the note that says why."""
     result, plain = check(model, engine="python"), check(model, engine="python", symmetry=False)
     assert result.symmetry is None
     assert verdicts(result) == verdicts(plain)
@@ -311,37 +311,41 @@ def assert_told_apart(model: Model[Any]) -> str:
 def test_a_property_that_names_a_member_is_checked_without_symmetry(
     model: Callable[..., Model[Any]], first: str
 ) -> None:
-    """However it comes to the first client: the claim is false, and a note names the property."""
+    """However the property obtains the first client, it is violated, and a note names it."""
     named = model(ALWAYS.format(first=first))
     assert "`asked`" in assert_told_apart(named)
     assert not check(named, engine="python").holds
 
 
 @pytest.mark.parametrize("claim", BY_PLACE.values(), ids=BY_PLACE.keys())
-def test_places_in_what_has_no_order_tell_members_apart(model: Callable[..., Model[Any]], claim: str) -> None:
-    """The order of a map is that of its keys, and these have names only."""
+def test_positions_in_unordered_collections_distinguish_members(
+    model: Callable[..., Model[Any]], claim: str
+) -> None:
+    """A map is ordered by its keys, and sort members have no order except by name."""
     assert_told_apart(
         model(f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {claim}\n")
     )
 
 
 @pytest.mark.parametrize("place", ELSEWHERE)
-def test_every_part_of_a_model_is_looked_at(model: Callable[..., Model[Any]], place: str) -> None:
-    """A boundary, a domain, a formula and the rest name members too."""
+def test_every_part_of_a_model_is_inspected(model: Callable[..., Model[Any]], place: str) -> None:
+    """Boundaries, domains, formulas and refinements can name members too."""
     assert_told_apart(model(ELSEWHERE[place], "Mapped" if place == "refinement" else "Climb"))
 
 
 @pytest.mark.parametrize("asked", HARMLESS.values(), ids=HARMLESS.keys())
-def test_what_names_nobody_keeps_the_symmetry(model: Callable[..., Model[Any]], asked: str) -> None:
-    """To ask for a class, or to take the first of a sequence, tells nobody apart."""
+def test_code_that_names_no_member_keeps_the_symmetry(model: Callable[..., Model[Any]], asked: str) -> None:
+    """Testing for a class, or taking the first item of a sequence, does not distinguish members."""
     body = f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {asked}\n"
     result = check(model(body), engine="python", properties=["asked"])
     assert result.symmetry is not None
     assert result.holds
 
 
-def test_evolve_names_nobody_where_attrs_makes_it_a_method(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As it does from Python 3.13 on, in each class; the function then says that it is of the module of the last."""
+def test_evolve_keeps_the_symmetry_when_attrs_installs_it_as_a_method(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """From Python 3.13, attrs adds `evolve` to each class and sets its `__module__` to that of the last one."""
     module = sys.modules[TwoPhaseCommit.__module__]
     monkeypatch.setattr(attrs.evolve, "__module__", module.__name__)
     for cls in vars(module).values():
@@ -350,14 +354,12 @@ def test_evolve_names_nobody_where_attrs_makes_it_a_method(monkeypatch: pytest.M
     assert check(TwoPhaseCommit(), engine="python").symmetry is not None
 
 
-def test_a_property_that_is_not_asked_names_nobody(model: Callable[..., Model[Any]]) -> None:
-    """Symmetry stays for the others."""
+def test_an_unselected_property_does_not_disable_symmetry(model: Callable[..., Model[Any]]) -> None:
     named = model(ALWAYS.format(first="Client(1)"))
     assert check(named, engine="python", properties=["deadlock_freedom"]).symmetry is not None
 
 
-def test_the_note_says_who_and_where(model: Callable[..., Model[Any]]) -> None:
-    """The property, the member, the file and the line."""
+def test_the_note_names_the_property_the_member_and_the_location(model: Callable[..., Model[Any]]) -> None:
     note = assert_told_apart(model(ALWAYS.format(first="Client(1)")))
     assert note.startswith("no symmetry over `Client`: `asked` names `Client(1)` (climb_")
     assert note.endswith("), so states that differ only by a renaming are explored separately.")
@@ -437,7 +439,7 @@ SOMEBODY = ("c", "c", "c", *WAYS)
 
 
 def generated(random: Random) -> str:
-    """A claim about all clients that may name some of them."""
+    """A random invariant over all clients, which may name some of them."""
 
     def part() -> str:
         level, bound = random.choice(SOMEBODY), random.randint(1, 2)
@@ -447,8 +449,9 @@ def generated(random: Random) -> str:
 
 
 @pytest.mark.parametrize("seed", range(12))
-def test_a_generated_claim_has_one_verdict(model: Callable[..., Model[Any]], seed: int) -> None:
-    """With symmetry and without, whoever is named in it."""
+def test_symmetry_does_not_change_the_verdict_of_a_random_invariant(
+    model: Callable[..., Model[Any]], seed: int
+) -> None:
     claim = generated(Random(seed))
     made = model(f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {claim}\n")
     found = [check(made, engine="python", properties=["asked"], symmetry=on) for on in (True, False)]

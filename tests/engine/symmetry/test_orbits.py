@@ -1,4 +1,4 @@
-"""Orbits against the dumb way, which tries every permutation, and against graphs whose groups are known."""
+"""Canonical forms in Python, checked by brute force and on graphs with known automorphism groups."""
 
 from __future__ import annotations
 
@@ -75,12 +75,12 @@ GROUP = Group((NODES, ITEMS))
 
 
 def box(content: FiniteType) -> RecordType:
-    """The type of a state whose field has a type."""
+    """The type of a state with a single field of the given type."""
     return RecordType(Box, (("content", content),))
 
 
 def renamed(value: Any, images: dict[Any, Any]) -> Any:
-    """Identities exchanged by looking at values alone, not at types: the dumb way."""
+    """Permute the sort members in a value, guided by the value alone and not by its declared type."""
     kind = type(value)
     if isinstance(value, Sort):
         return images.get(value, value)
@@ -96,14 +96,14 @@ def renamed(value: Any, images: dict[Any, Any]) -> Any:
 
 
 def every_permutation() -> Iterator[dict[Any, Any]]:
-    """All 144 ways to exchange the nodes and the items."""
+    """All 144 permutations of the nodes and the items."""
     nodes, items = list(NODES.members()), list(ITEMS.members())
     for some, others in product(permutations(nodes), permutations(items)):
         yield {**dict(zip(nodes, some, strict=True)), **dict(zip(items, others, strict=True))}
 
 
 def orbit_of(state: Any) -> set[Any]:
-    """All that a state becomes."""
+    """The orbit of a state, computed by applying every permutation."""
     return {renamed(state, images) for images in every_permutation()}
 
 
@@ -133,7 +133,7 @@ TYPES: st.SearchStrategy[RecordType] = st.recursive(
 
 @st.composite
 def states(draw: st.DrawFn) -> tuple[RecordType, Any, Any]:
-    """A type, and two states of it: unrelated, or one a renaming of the other with, perhaps, a part changed."""
+    """Draw a type and two states of it. The second is a permutation of the first, or is unrelated."""
     kind = draw(TYPES)
     one = draw(strategy(kind))
     other = draw(st.one_of(st.just(one), strategy(kind)))
@@ -142,8 +142,10 @@ def states(draw: st.DrawFn) -> tuple[RecordType, Any, Any]:
 
 @given(states())
 @settings(max_examples=600, deadline=None)
-def test_states_have_one_form_exactly_if_they_are_of_one_orbit(case: tuple[RecordType, Any, Any]) -> None:
-    """The same form for every renaming, another for everything else; and it is a member of the orbit."""
+def test_states_share_a_canonical_form_exactly_if_they_share_an_orbit(
+    case: tuple[RecordType, Any, Any],
+) -> None:
+    """The canonical form is itself a member of the orbit."""
     kind, one, other = case
     orbits = Orbits(GROUP, kind)
     mine, members = orbits.orbit(one), orbit_of(one)
@@ -153,16 +155,17 @@ def test_states_have_one_form_exactly_if_they_are_of_one_orbit(case: tuple[Recor
 
 @given(states())
 @settings(max_examples=400, deadline=None)
-def test_the_size_of_an_orbit_is_how_many_states_it_has(case: tuple[RecordType, Any, Any]) -> None:
-    """Counted by trying every permutation."""
+def test_orbit_sizes_match_brute_force(case: tuple[RecordType, Any, Any]) -> None:
     kind, one, _ = case
     assert Orbits(GROUP, kind).orbit(one).size == len(orbit_of(one))
 
 
 @given(states())
 @settings(max_examples=200, deadline=None)
-def test_the_permutation_leads_to_the_form(case: tuple[RecordType, Any, Any]) -> None:
-    """What is said to lead from a state to its form does, by the dumb way too, and its inverse back."""
+def test_the_returned_permutation_maps_the_state_to_its_canonical_form(
+    case: tuple[RecordType, Any, Any],
+) -> None:
+    """Its inverse maps the canonical form back to the state."""
     kind, one, _ = case
     orbits = Orbits(GROUP, kind)
     found = orbits.orbit(one)
@@ -172,8 +175,8 @@ def test_the_permutation_leads_to_the_form(case: tuple[RecordType, Any, Any]) ->
 
 @given(states(), st.sampled_from(list(every_permutation())))
 @settings(max_examples=300, deadline=None)
-def test_what_is_seen_moves_along(case: tuple[RecordType, Any, Any], images: dict[Any, Any]) -> None:
-    """The form of a value stays under a renaming, and the marks of the identities move with them."""
+def test_signatures_are_equivariant(case: tuple[RecordType, Any, Any], images: dict[Any, Any]) -> None:
+    """Renaming leaves a value's shape unchanged, and permutes the marks along with the members."""
     kind, one, _ = case
     places = {member: place for place, member in enumerate(GROUP.members)}
     goal = [places[images[member]] for member in GROUP.members]
@@ -193,7 +196,6 @@ def test_a_cached_signature_belongs_to_one_colouring() -> None:
 
 
 def test_a_value_without_identities_is_not_copied() -> None:
-    """Only what a permutation changes is made anew."""
     kind = RecordType(Two, (("left", SetType(IntType(0, 9))), ("right", SetType(NODES))))
     numbers = frozenset({1, 2})
     orbits = Orbits(GROUP, kind)
@@ -204,7 +206,7 @@ def test_a_value_without_identities_is_not_copied() -> None:
     assert orbits.moved(state, GROUP.transposition(2, 3)) is state
 
 
-# -- what a type tells --
+# -- analysis of types --
 
 JOINT = [
     (SetType(NODES), False),
@@ -222,13 +224,13 @@ JOINT = [
 
 
 @pytest.mark.parametrize(("kind", "joint"), JOINT)
-def test_whether_identities_are_seen_beside_others(kind: FiniteType, joint: bool) -> None:
-    """A set of pairs puts two into one member; a set of identities does not."""
+def test_is_joint_detects_types_that_relate_several_members(kind: FiniteType, joint: bool) -> None:
+    """A set of pairs puts two sort members into one element, and a set of sort members does not."""
     assert is_joint(kind, GROUP.sorts) == joint
 
 
-def test_identities_are_counted_as_far_as_it_matters() -> None:
-    """None, one, or many; a sort that is not in the group is none."""
+def test_occurrences_counts_zero_one_or_many() -> None:
+    """A sort outside the group counts as zero."""
     assert occurrences(SetType(IntType(0, 1)), GROUP.sorts) == 0
     assert occurrences(NOTHING, GROUP.sorts) == 0
     assert occurrences(UnionType((NODES, ITEMS)), GROUP.sorts) == 1
@@ -236,8 +238,8 @@ def test_identities_are_counted_as_far_as_it_matters() -> None:
     assert occurrences(SetType(SortType(Node, 5)), GROUP.sorts) == 0
 
 
-def test_every_type_has_its_rows() -> None:
-    """What can hold identities can be looked at and exchanged; the rest are leaves."""
+def test_every_type_has_its_handlers() -> None:
+    """Every type that can contain sort members can be coloured and permuted. The rest are leaves."""
     leaves = {BoolType, IntType, EnumType, NoneType}
     assert set(permuting.HANDLERS) == set(colouring.HANDLERS) == set(ROWS) - leaves
 
@@ -273,7 +275,7 @@ def rook() -> list[tuple[int, int]]:
 
 
 def shrikhande() -> list[tuple[int, int]]:
-    """As regular as the rook's graph, and another: no refinement without branching tells them apart."""
+    """The Shrikhande graph, which colour refinement cannot distinguish from the rook's graph."""
     steps = {(0, 1), (0, 3), (1, 0), (3, 0), (1, 1), (3, 3)}
     return [
         (a, b) for a, b in combinations(range(16), 2) if ((a // 4 - b // 4) % 4, (a % 4 - b % 4) % 4) in steps
@@ -295,10 +297,10 @@ GRAPHS = [
 
 
 @pytest.mark.parametrize(("size", "edges", "symmetries"), GRAPHS)
-def test_a_graph_has_one_form_and_a_known_number_of_symmetries(
+def test_a_graph_has_one_canonical_form_and_the_known_number_of_automorphisms(
     size: int, edges: list[tuple[int, int]], symmetries: int
 ) -> None:
-    """Graphs that cannot be told apart from others, or put into order, by looking at neighbours alone."""
+    """Colour refinement alone cannot distinguish or order the nodes of these graphs."""
     orbits, state = graph(size, edges)
     found = orbits.orbit(state)
     assert factorial(size) // found.size == symmetries
@@ -309,28 +311,27 @@ def test_a_graph_has_one_form_and_a_known_number_of_symmetries(
 
 @pytest.mark.parametrize(("size", "one", "other"), [(6, HEXAGON, TRIANGLES), (16, rook(), shrikhande())])
 def test_graphs_that_look_alike_have_different_forms(size: int, one: Any, other: Any) -> None:
-    """Every node has as many neighbours, and so do its neighbours; yet they are two graphs."""
+    """The graphs are not isomorphic, but colour refinement cannot distinguish them."""
     orbits, state = graph(size, one)
     assert orbits.orbit(state).form != orbits.orbit(graph(size, other)[1]).form
 
 
 def matching(size: int) -> tuple[Orbits, Box]:
-    """Each node with an item of its own."""
+    """A perfect matching between nodes and items."""
     sorts = (SortType(Node, size), SortType(Item, size))
     kind = MapType(sorts[0], sorts[1])
     return Orbits(Group(sorts), box(kind)), Box(Map({Node(i): Item(i) for i in range(1, size + 1)}))
 
 
-def test_a_matching_is_not_searched_through() -> None:
-    """Each node with its own item: no two are twins, and trying all orders would take for ever."""
+def test_a_matching_is_canonicalised_without_trying_every_permutation() -> None:
+    """No two members are twins, and trying all permutations would be infeasible."""
     orbits, state = matching(12)
     found = orbits.orbit(state)
     assert found.size == factorial(12)
     assert orbits.orbit(shuffled(orbits, state, 1)).form == found.form
 
 
-def test_a_directed_ring_turns_and_does_not_flip() -> None:
-    """Each node points to the next: as many symmetries as nodes."""
+def test_a_directed_ring_has_rotations_but_no_reflections() -> None:
     sort = SortType(Node, 9)
     orbits = Orbits(Group((sort,)), box(MapType(sort, sort)))
     ring = Box(Map({Node(i + 1): Node((i + 1) % 9 + 1) for i in range(9)}))
@@ -338,8 +339,8 @@ def test_a_directed_ring_turns_and_does_not_flip() -> None:
     assert orbits.orbit(shuffled(orbits, ring, 3)).form == orbits.orbit(ring).form
 
 
-def test_refinement_that_sees_nothing_costs_time_and_no_exactness(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The search is exact on its own: with signatures that are all alike, the answers stay."""
+def test_results_are_exact_without_colour_refinement(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With constant signatures the search is slower, but gives the same answers."""
     expected = [(orbits.orbit(state).size) for orbits, state in _small()]
     monkeypatch.setattr(Orbits, "signatures", lambda self, state, colours: [()] * len(colours))
     monkeypatch.setattr(Orbits, "repeats", True)
@@ -356,8 +357,8 @@ def _small() -> list[tuple[Orbits, Box]]:
 # -- the group --
 
 
-def test_a_group_knows_its_permutations() -> None:
-    """Members in order, exchanges within a sort only, and what they come to when put together."""
+def test_group_operations() -> None:
+    """Covers member order, transpositions within a sort, composition, inverses and random elements."""
     assert GROUP.order == 144
     assert [repr(member) for member in GROUP.members] == [
         "node1", "node2", "node3", "node4", "item1", "item2", "item3",
@@ -374,8 +375,8 @@ def test_a_group_knows_its_permutations() -> None:
     assert GROUP.identity not in drawn
 
 
-def test_generators_and_transpositions_reach_the_whole_group() -> None:
-    """What is checked for them is thereby checked for all."""
+def test_generators_and_transpositions_generate_the_whole_group() -> None:
+    """So validating symmetry for them validates it for every permutation."""
     for some in (GROUP.generators, GROUP.transpositions):
         assert len(_closure(some)) == GROUP.order
 

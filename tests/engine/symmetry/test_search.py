@@ -1,4 +1,4 @@
-"""Searches with symmetry against searches without: the same verdicts, and only real behaviours."""
+"""Searches with symmetry give the verdicts of searches without it, and report only real traces."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ WEBS = st.builds(
 
 
 def assert_is_a_behaviour(model: Model[Any], trace: Trace) -> None:
-    """It begins in an initial state, and each step is one that the reference system makes."""
+    """Assert that a trace starts in an initial state and takes only steps of the reference system."""
     system = ReferenceSystem(declare(model))
     assert trace.steps[0].state in list(system.initial())
     for before, after in pairwise(trace.steps):
@@ -47,7 +47,7 @@ def assert_is_a_behaviour(model: Model[Any], trace: Trace) -> None:
 
 
 def asked_of(model: Model[Any], name: str) -> Predicate:
-    """A property, or a refinement as one of steps, as CPython answers it."""
+    """The CPython predicate for a property, or the step predicate for a refinement."""
     declaration = declare(model)
     for one in declaration.refinements:
         if one.name == name:
@@ -57,7 +57,7 @@ def asked_of(model: Model[Any], name: str) -> Predicate:
 
 
 def assert_traces_show(model: Model[Any], result: Result) -> None:
-    """Every counterexample refutes its property, and every witness satisfies it."""
+    """Assert that every counterexample violates its property, and that every witness satisfies it."""
     system = ReferenceSystem(declare(model))
     for prop in result.properties:
         if prop.trace is None:
@@ -74,14 +74,14 @@ def assert_traces_show(model: Model[Any], result: Result) -> None:
 
 
 def lengths(result: Result) -> list[int]:
-    """How long the traces of the properties are; 0 for none."""
+    """The length of each property's trace, or 0 if it has none."""
     return [len(prop.trace.steps) if prop.trace else 0 for prop in result.properties]
 
 
 @given(WEBS)
 @settings(max_examples=120, deadline=None)
 def test_symmetry_changes_counts_and_nothing_else(model: Web) -> None:
-    """Verdicts, lengths of shortest traces, depth and bounds stay; the orbits hold all the states."""
+    """Verdicts, shortest trace lengths, depth and bounds are unchanged, and the orbits represent all states."""
     orbits, states = check(model, keep_going=True), check(model, keep_going=True, symmetry=False)
     assert orbits.states.represented == states.states.distinct
     assert orbits.states.depth == states.states.depth
@@ -95,7 +95,7 @@ def test_symmetry_changes_counts_and_nothing_else(model: Web) -> None:
 @given(WEBS)
 @settings(max_examples=40, deadline=None)
 def test_depth_first_finds_the_same_orbits(model: Web) -> None:
-    """Another order, as many orbits and states, and real behaviours too."""
+    """The counts match breadth-first search, and the traces are valid."""
     breadth, depth = (check(model, keep_going=True, search=order) for order in ORDERS)
     assert breadth.states.distinct == depth.states.distinct
     assert breadth.states.represented == depth.states.represented
@@ -117,7 +117,7 @@ VIOLATED = [
 
 @pytest.mark.parametrize("model", VIOLATED)
 def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
-    """Every step is one that the spec makes, and no search without symmetry finds a shorter way."""
+    """Every step is a step of the spec, and a search without symmetry finds no shorter trace."""
     found, expected = check(model), check(model, symmetry=False)
     assert [p.name for p in found.violated] == [p.name for p in expected.violated] != []
     assert_traces_show(model, found)
@@ -126,29 +126,28 @@ def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
     ]
 
 
-def test_a_seed_changes_no_number() -> None:
-    """Another order of witnesses finds other forms first, and as many of them."""
+def test_a_seed_changes_no_count() -> None:
+    """A seed changes only the order in which orbits are found."""
     plain, seeded = check(Views()), check(Views(), seed=7)
     assert plain.states == seeded.states
 
 
-def test_a_budget_counts_what_is_stored() -> None:
-    """So many orbits are stored, and what they stand for is what these stand for."""
+def test_the_state_budget_counts_orbits() -> None:
+    """The number of represented states covers only the stored orbits."""
     result = check(TwoPhaseCommit(rms=3), max_states=3)
     assert result.stopped == "the budget of 3 states ran out"
-    # At first; aborted by the manager; one of three prepared.
+    # The orbits are the initial state, an abort by the manager, and one of three prepared.
     assert (result.states.distinct, result.states.represented) == (3, 1 + 1 + 3)
 
 
-def test_depth_is_cut_alike() -> None:
-    """A budget of depth leaves the same states out."""
+def test_a_depth_budget_covers_the_same_states_with_and_without_symmetry() -> None:
     for most in range(1, 8):
         orbits = check(TwoPhaseCommit(rms=4), max_depth=most)
         states = check(TwoPhaseCommit(rms=4), max_depth=most, symmetry=False)
         assert orbits.states.represented == states.states.distinct
 
 
-def test_many_resource_managers_are_no_matter() -> None:
-    """Millions of states in some thousand orbits: the closed form is 6^N + 4^N + 2^N."""
+def test_eight_resource_managers_match_the_closed_form() -> None:
+    """1,461 orbits represent 6^N + 4^N + 2^N states."""
     states = check(TwoPhaseCommit(rms=8)).states
     assert (states.distinct, states.represented) == (1_461, 6**8 + 4**8 + 2**8)

@@ -1,4 +1,4 @@
-"""Random walks, formulas and fairness."""
+"""Hypothesis strategies for random `Walk` models, formulas and fairness."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def _table(targets: int) -> st.SearchStrategy[Pairs]:
 
 @st.composite
 def walks(draw: st.DrawFn, *, bounded: bool = False) -> Walk:
-    """A walk on up to five vertices; if not `bounded`, most have no steps beyond the bounds."""
+    """A `Walk` on up to five vertices. Unless `bounded` is set, most have no steps beyond the bounds."""
     bounded = bounded or draw(st.integers(0, 5)) == 5
     table = _table(5 if bounded else 4)
     jumps = st.lists(st.tuples(vertices, st.integers(0, 5 if bounded else 4)), max_size=5, unique=True)
@@ -39,7 +39,7 @@ def walks(draw: st.DrawFn, *, bounded: bool = False) -> Walk:
 
 @st.composite
 def steps(draw: st.DrawFn) -> Tree:
-    """Steps of an action, or of any."""
+    """A pattern for the steps of one action, or of any action."""
     action = draw(st.sampled_from((*ACTIONS, "any")))
     if action == "any":
         return action, ("after", *draw(few))

@@ -1,4 +1,4 @@
-"""Which engines check temporal properties, and what they say in a form that is easily compared."""
+"""Helpers that run temporal checks on each engine and put the results into a comparable form."""
 
 from __future__ import annotations
 
@@ -14,35 +14,35 @@ ENGINES = ("python", "native")
 
 
 def run(model: Model[Any], engine: str = "python", **more: Any) -> Result:
-    """The result of checking a model; a deadlock is no violation, for a behaviour may stop."""
+    """Check a model with deadlock checking off, since a behaviour may stutter forever."""
     return check(model, engine=engine, deadlock=False, **more)  # type: ignore[arg-type]
 
 
 def temporal(result: Result) -> dict[str, PropertyResult]:
-    """What is said of each temporal property."""
+    """The results of the temporal properties, by name."""
     return {prop.name: prop for prop in result.properties if prop.kind == "temporal"}
 
 
 def holding(result: Result) -> dict[str, bool | None]:
-    """Whether each temporal property holds; None where that is not known."""
+    """Map each temporal property to whether it holds, or to None if that is unknown."""
     known = {Evidence.EXHAUSTIVE: True, Evidence.WITHIN_BOUNDS: True, Evidence.VIOLATED: False}
     return {name: known.get(prop.verdict.evidence) for name, prop in temporal(result).items()}
 
 
 def verdicts(model: Model[Any], engine: str = "python", **more: Any) -> dict[str, bool | None]:
-    """Whether each temporal property of a model holds."""
+    """Check a model, and map each temporal property to whether it holds."""
     return holding(run(model, engine, **more))
 
 
 def shown(prop: PropertyResult) -> tuple[list[Any], int]:
-    """The states of the lasso that refutes a property, and where its loop begins."""
+    """The states of a property's counterexample lasso, and the index at which its loop starts."""
     assert prop.trace is not None
     assert prop.trace.loop is not None
     return [step.state for step in prop.trace.steps], prop.trace.loop
 
 
 def lasso_of(graph: Graph, prop: PropertyResult) -> Lasso:
-    """The lasso of a property, step by step out of the graph; fails where it has a step that is none."""
+    """Rebuild a property's lasso from the oracle's graph, asserting that every step is in the graph."""
     states, loop = shown(prop)
     assert prop.trace is not None
     assert states[0] in graph.initial

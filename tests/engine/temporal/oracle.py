@@ -1,9 +1,11 @@
-"""A second checker of temporal properties, for models of a few states: the definition, and a textbook.
+"""An independent checker of temporal properties for tiny models, written directly from the semantics of LTL.
 
-It knows formulas as data and runs the model's own functions; nothing of it comes from the checker's search
-for lassos.  A behaviour is a sequence of positions, each a state with the step that is taken there, or with
-none for ever after.  `Lasso` asks the definition of linear temporal logic of one ultimately periodic
-behaviour; `tests.engine.temporal.tableau` asks it of all.
+It treats formulas as data and runs the model's own functions. It shares no code with the checker's lasso search. A
+behaviour is a sequence of positions. Each position is a state together with the step taken there, or with no step
+if the behaviour stutters forever.
+
+`Lasso` evaluates a formula on one ultimately periodic behaviour, and `tests.engine.temporal.tableau` decides it for
+all behaviours.
 """
 
 from __future__ import annotations
@@ -80,7 +82,7 @@ class Graph:
 
 
 def graph_of(declaration: Declaration) -> Graph:
-    """The behaviours of a model, by its own functions."""
+    """Build a model's state graph by running its own functions."""
     system = ReferenceSystem(declaration)
     names = [action.name for action in declaration.actions]
     initial = tuple(dict.fromkeys(state for state in system.initial() if system.inside(state)))
@@ -102,7 +104,7 @@ def graph_of(declaration: Declaration) -> Graph:
 
 
 def matches(steps: Taken[Any], step: Step) -> bool:
-    """Whether a step, made in this way, is one of some steps."""
+    """True if a step matches one of the patterns in `steps`."""
     return any(_is_one(pattern, step) for pattern in steps.patterns)
 
 
@@ -122,7 +124,7 @@ def _is_one(pattern: Pattern, step: Step) -> bool:
 
 
 def fairness_of(declaration: Declaration) -> list[Fair[Any]]:
-    """What a model assumes of its behaviours."""
+    """The fairness assumptions of a model."""
     found: list[Fair[Any]] = []
     for action in declaration.actions:
         types = {parameter.name: parameter.type for parameter in action.parameters}
@@ -136,7 +138,7 @@ def fairness_of(declaration: Declaration) -> list[Fair[Any]]:
     return found
 
 
-# -- one behaviour, by the definition -------------------------------------------------------------
+# -- evaluating a formula on one behaviour --------------------------------------------------------
 
 
 @frozen
@@ -199,7 +201,7 @@ class Lasso:
 
 
 def lassos(graph: Graph, longest: int) -> Iterator[Lasso]:
-    """All lassos with so many positions at most."""
+    """All lassos with at most `longest` positions."""
     waiting: list[list[Position]] = [[p] for state in graph.initial for p in graph.positions(state)]
     while waiting:
         path = waiting.pop(0)

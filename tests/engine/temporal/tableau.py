@@ -1,8 +1,9 @@
-"""Whether any behaviour of a small model refutes a formula: exact both ways, and naive.
+"""A naive but exact decision procedure for whether any behaviour of a small model violates a formula.
 
-A tableau of the formula guesses at each position what is true from the next one on (Lichtenstein and Pnueli
-1985; Clarke, Grumberg and Hamaguchi 1994), and a fixpoint looks for a fair path through it (Emerson and Lei
-1986).  A position and what is true after it say what is true at it, so guesses are judged backwards.
+At each position, a tableau guesses which subformulas hold from the next position on (Lichtenstein and Pnueli 1985;
+Clarke, Grumberg and Hamaguchi 1994). A fixpoint computation then searches the tableau for a fair path (Emerson and
+Lei 1986). What holds at a position follows from that position and what holds after it, so guesses are checked
+backwards.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ class Condition:
 
 
 def refuted(graph: Graph, formula: Formula[Any], fairness: Iterable[Fair[Any]]) -> bool:
-    """Whether some fair behaviour makes a formula false."""
+    """True if some fair behaviour violates the formula."""
     guessed = list(dict.fromkeys(part for part in subformulas(formula) if isinstance(part, Fair)))
     for truth in product((False, True), repeat=len(guessed)):
         tableau = _Tableau(graph, formula, dict(zip(guessed, truth, strict=True)))
@@ -58,7 +59,7 @@ def refuted(graph: Graph, formula: Formula[Any], fairness: Iterable[Fair[Any]]) 
 
 
 def subformulas(formula: Formula[Any]) -> Iterator[Formula[Any]]:
-    """A formula's parts, itself last."""
+    """The subformulas of a formula, in post-order."""
     match formula:
         case Negation(inner) | NextState(inner) | Always(inner) | Eventually(inner):
             yield from subformulas(inner)
@@ -72,12 +73,12 @@ def subformulas(formula: Formula[Any]) -> Iterator[Formula[Any]]:
 
 
 def guesses(formula: Formula[Any]) -> int:
-    """How many formulas a tableau has to guess: it has two to this power of nodes for each position."""
+    """The number n of subformulas that the tableau guesses. It has 2^n nodes for each position."""
     return len(_guessed(formula))
 
 
 def _guessed(formula: Formula[Any]) -> list[Formula[Any]]:
-    """What has to be guessed of the next position."""
+    """The subformulas whose truth at the next position must be guessed."""
     found: dict[Formula[Any], None] = {}
     for part in subformulas(formula):
         match part:
@@ -249,7 +250,7 @@ def _fold(join: Callable[[int, int], int], parts: Iterable[int], start: int) -> 
 
 
 def verdicts(model: Model[Any]) -> dict[str, bool]:
-    """Whether each temporal property of a model holds."""
+    """Map each temporal property of a model to whether it holds."""
     declaration = declare(model)
     graph, fairness = graph_of(declaration), fairness_of(declaration)
     found = {}

@@ -132,7 +132,7 @@ def warned(result: Result) -> list[Diagnostic]:
     ("model", "bound"), [(Retry(), "`tries: 0..3 (0 .. most)`"), (RetryWithin(), "the declared boundary")]
 )
 def test_a_bound_that_hides_a_violation_is_named(engine: str, model: Model[Any], bound: str) -> None:
-    """With the property, the step and the bound; of what holds whatever lies beyond nothing is said."""
+    """The warning names the property, the step and the bound. Properties that hold regardless get none."""
     result = run(model, engine)
     assert result.exit_code == 3
     (warning,) = warned(result)
@@ -140,8 +140,8 @@ def test_a_bound_that_hides_a_violation_is_named(engine: str, model: Model[Any],
     assert f"send() leads beyond {bound}" in warning
 
 
-def test_what_the_bound_hides_is_there_without_it() -> None:
-    """The warning is right."""
+def test_the_hidden_violation_is_found_without_the_bound() -> None:
+    """This confirms that the warning is justified."""
     assert verdicts(ForgetfulRetry())["arrives"] is False
     assert warned(run(ForgetfulRetry())) == []
 
@@ -182,8 +182,8 @@ class Ticking(Model[Clock]):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_bound_that_hides_nothing_is_no_warning(engine: str) -> None:
-    """Beyond the bound somebody would be answered as before, for fairness still asks for it."""
+def test_a_bound_that_hides_nothing_gives_no_warning(engine: str) -> None:
+    """Beyond the bound, fairness would still force an answer."""
     result = run(Ticking(), engine)
     assert result.bounds_reached
     assert warned(result) == []
@@ -276,7 +276,7 @@ def test_a_loop_that_never_closes_within_the_bounds_is_named() -> None:
     assert doubted(run(Spinning(most=0), properties=["finishes"])) == ["finishes"]
 
 
-def test_a_loop_that_fairness_ends_is_no_warning() -> None:
+def test_a_loop_that_fairness_ends_gives_no_warning() -> None:
     assert doubted(run(GivingUp())) == []
 
 
@@ -292,7 +292,7 @@ def test_a_loop_whose_exit_closes_well_beyond_the_bound_is_named() -> None:
     assert doubted(run(GivingUpEarly())) == ["finishes", "settles"]
 
 
-def test_what_cannot_be_ruled_out_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_violation_that_cannot_be_ruled_out_gives_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     """`moves` is settled before any bound is reached."""
     undefined = run(UndefinedBeyond())
     monkeypatch.setattr("checker.engine.temporal.cut_loops.MAX_STATES", 3)
@@ -336,7 +336,7 @@ class StoppingByItself(GivingUp):
         return super().send(s) if s.tries < 10 else None
 
 
-def test_a_model_that_is_followed_to_its_end_has_no_warning() -> None:
+def test_a_model_that_terminates_beyond_the_bound_has_no_warning() -> None:
     assert doubted(run(StoppingByItself())) == []
 
 
@@ -394,7 +394,7 @@ class Open(Graph):
 
 
 def looks_ahead(tree: Tree) -> bool:
-    """Whether a formula asks about the state after a step, which nobody knows beyond the bounds."""
+    """True if a formula refers to the state after a step, which is unknown beyond the bounds."""
     return any(
         part in ("any", "after", "each")
         or (part == "where")
@@ -409,13 +409,13 @@ def looks_ahead(tree: Tree) -> bool:
     suppress_health_check=[HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too_large],
 )
 @given(bounded_cases)
-def test_a_way_to_break_a_claim_beyond_the_bounds_is_found_where_an_oracle_finds_one(case: Case) -> None:
-    """Of random models and formulas, by the search and by a tableau."""
+def test_violations_beyond_the_bounds_match_the_oracle(case: Case) -> None:
+    """Compares the search with the tableau on random models and formulas."""
     compare(case)
 
 
 def compare(case: Case) -> None:
-    """The search and the oracle say the same of what lies beyond."""
+    """Assert that the search and the oracle agree on violations beyond the bounds."""
     assume(not looks_ahead(case.claim))
     declaration, formula = case.declaration(), case.meant(case.walk)
     graph, fairness = graph_of(declaration), fairness_of(declaration)

@@ -1,4 +1,4 @@
-"""A budget that runs out, or Ctrl-C, while temporal properties are looked at: they alone stay open."""
+"""If a budget runs out or Ctrl-C is pressed during the liveness check, only temporal properties stay unknown."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ runpy.run_module("checker", run_name="__main__")
 
 
 def quorate(tmp_path: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """The command on `Slow`, as a process."""
+    """Run the command on `Slow` in a subprocess."""
     spec = tmp_path / "slow.py"
     spec.write_text(SLOW, encoding="utf-8")
     command = [
@@ -107,15 +107,17 @@ def quorate(tmp_path: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 
 
 def of(result: dict[str, Any], name: str) -> dict[str, Any]:
-    """What a result in JSON says of a property."""
+    """The entry for a property in a JSON result."""
     (found,) = (prop for prop in result["properties"] if prop["title"] == name)
     return found  # type: ignore[no-any-return]
 
 
 @pytest.mark.parametrize("slow_at", [0, LAST], ids=["graph", "lassos"])
 @pytest.mark.parametrize("pressed", [True, False], ids=["interrupted", "out of time"])
-def test_what_ended_the_look_for_lassos_is_reported(tmp_path: Path, pressed: bool, slow_at: int) -> None:
-    """Also while the graph is made; what the whole search has shown is known all the same."""
+def test_the_reason_for_stopping_the_lasso_search_is_reported(
+    tmp_path: Path, pressed: bool, slow_at: int
+) -> None:
+    """This also applies while the graph is being built. The results of the finished state search are kept."""
     reason = "interrupted" if pressed else "the time budget of 3600 s ran out"
     constants = (
         "-c",
@@ -142,8 +144,7 @@ def is_reported(tmp_path: Path, reason: str, *options: str) -> None:
     assert f"stopped: {reason}" in shown
 
 
-def test_what_is_not_stopped_is_known(tmp_path: Path) -> None:
-    """The same model with time enough."""
+def test_the_property_is_decided_given_enough_time(tmp_path: Path) -> None:
     result = json.loads(quorate(tmp_path, "-c", "pressed=false", "--format", "json").stdout)
     assert result["stopped"] is None
     assert of(result, "arrives")["verdict"] == "exhaustive for this size"
@@ -157,12 +158,12 @@ STATES = {7: 296_448, 8: 1_745_408}
 
 
 def searched(rms: int, model: type[TwoPhaseCommit] = TwoPhaseCommit, **more: Any) -> Result:
-    """The result of the native engine with all states."""
+    """Check a model natively, without symmetry."""
     return check(model(rms=rms), engine="native", symmetry=False, properties=ASKED, **more)
 
 
 def left_open(result: Result, rms: int) -> None:
-    """The search came to its end, what is about behaviours did not."""
+    """Assert that the state search finished but the temporal property is unknown."""
     assert result.states is not None
     assert result.states.distinct == STATES[rms]
     known = {prop.name: prop.verdict.evidence for prop in result.properties}
@@ -173,8 +174,8 @@ def left_open(result: Result, rms: int) -> None:
     assert result.exit_code == 3
 
 
-def test_memory_that_a_graph_lacks_is_reported() -> None:
-    """The search needs half of what is given here, and the graph twice as much: what is violated is shown by a graph."""
+def test_running_out_of_memory_for_the_graph_is_reported() -> None:
+    """The search needs half of this budget and the graph twice the budget. The violation needs the graph."""
     searched(2, TwoPhaseCommitWaits, workers=1)  # or the imports of a first search would use up the budget
     limit = psutil.Process().memory_info().rss + 16_000_000
     found = searched(7, TwoPhaseCommitWaits, memory_gib=limit / GIB, workers=1)
@@ -184,7 +185,7 @@ def test_memory_that_a_graph_lacks_is_reported() -> None:
 
 
 def test_a_native_graph_that_is_interrupted_is_reported() -> None:
-    """Asked for when the search has stored its last state."""
+    """The interruption comes when the search has stored its last state."""
     seen: list[Progress] = []
     found = searched(
         8, progress=seen.append, stopped=lambda: bool(seen) and seen[-1].states == STATES[8], workers=1
@@ -193,8 +194,8 @@ def test_a_native_graph_that_is_interrupted_is_reported() -> None:
     left_open(found, 8)
 
 
-def test_ctrl_c_while_a_native_graph_is_made_ends_with_what_is_known() -> None:
-    """Pressed at a terminal that shows as many states as there are."""
+def test_ctrl_c_while_building_a_native_graph_keeps_the_partial_result() -> None:
+    """Ctrl-C is sent once the terminal shows the final state count."""
     options = ("--no-symmetry", "--engine", "native", "--format", "json", "--property", "consistency")
     command = ("check", "two-phase-commit", "-c", "rms=8", *options, "--property", "termination")
     main, other = pty.openpty()

@@ -1,4 +1,4 @@
-"""What a predicate sees around it is what it was when an operator was called: or there is an error."""
+"""A predicate captures the values that its free variables had when the temporal operator was called."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ Made = Callable[[Late], Formula[Tasks]]
 
 
 def asking(made: Made) -> Late:
-    """The model with a property."""
+    """A `Late` model with one temporal property, built by `made`."""
 
     def claim(model: Late) -> Formula[Tasks]:
         return made(model)
@@ -178,13 +178,13 @@ def by_a_function_that_remembers(_: Late) -> Formula[Tasks]:
 @pytest.mark.parametrize(
     "made", [*COMPILED, by_a_function_as_default, by_a_partial, by_a_function_that_remembers]
 )
-def test_each_round_of_a_loop_asks_about_its_own(made: Made) -> None:
-    """The last task alone is done, so a formula that is about every task is false."""
+def test_each_loop_iteration_captures_its_own_value(made: Made) -> None:
+    """Only the last task is done, so a formula about every task must be false."""
     assert verdicts(asking(made)) == {"claim": False}
 
 
-def test_generated_code_asks_about_the_same() -> None:
-    """All of them at once, so that one model is compiled."""
+def test_generated_code_captures_the_same_values() -> None:
+    """All formulas go into one model, so that it is compiled only once."""
     body: dict[str, Any] = {"__module__": __name__}
     body |= {made.__name__: temporal(made) for made in COMPILED}
     model = frozen(type("AskedMuch", (Late,), body))()
@@ -222,8 +222,8 @@ class FairToTheFirstTwo(Model[Tasks]):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_fairness_is_about_each_round(engine: str) -> None:
-    """The first task is done, since fairness is not about the last round only; the third need not be."""
+def test_fairness_captures_each_loop_iteration(engine: str) -> None:
+    """Fairness applies to the first two tasks, not just to the last iteration's. The third need not finish."""
     result = run(FairToTheFirstTwo(), engine)
     assert judged(result)["first_finished"].trace is None
     assert "task = 2" in " ".join(judged(result)["finished"].why)
@@ -233,7 +233,7 @@ def test_fairness_is_about_each_round(engine: str) -> None:
 
 
 def test_a_function_that_is_defined_later_is_found() -> None:
-    """A variable without a value stays the variable that it is."""
+    """A variable that is still unassigned is captured by reference."""
 
     def made(_: Late) -> Formula[Tasks]:
         found: Formula[Tasks] = eventually(lambda s: later(s))
@@ -246,8 +246,8 @@ def test_a_function_that_is_defined_later_is_found() -> None:
     assert verdicts(asking(made)) == {"claim": True}
 
 
-def test_a_function_of_the_round_that_ends_a_loop_is_found() -> None:
-    """No further round gives the variable another value."""
+def test_a_lambda_from_the_iteration_that_breaks_the_loop_is_accepted() -> None:
+    """No later iteration reassigns its variable."""
 
     def made(_: Late) -> Formula[Tasks]:
         for i in range(4):
@@ -259,8 +259,7 @@ def test_a_function_of_the_round_that_ends_a_loop_is_found() -> None:
     assert verdicts(asking(made)) == {"claim": True}
 
 
-def test_functions_that_call_themselves_and_each_other_are_kept() -> None:
-    """They hold themselves."""
+def test_recursive_and_mutually_recursive_functions_can_be_captured() -> None:
 
     def even(number: int) -> bool:
         return number == 0 or odd(number - 1)
@@ -272,15 +271,14 @@ def test_functions_that_call_themselves_and_each_other_are_kept() -> None:
     assert verdicts(asking(lambda _: eventually(lambda s: s.done[2] and even(6)))) == {"claim": True}
 
 
-def test_a_function_without_surroundings_is_itself() -> None:
-    """Nothing is made anew without need."""
+def test_a_function_without_free_variables_is_not_copied() -> None:
     model = Late()
     assert capture(is_done) is is_done
     assert capture(model.last) == model.last
 
 
-def test_predicates_that_are_the_same_are_one_letter() -> None:
-    """Each is asked once, however often it is written; 1 is not True, at any depth."""
+def test_equal_predicates_share_one_letter() -> None:
+    """A predicate is evaluated once however often it is written. 1 and True stay distinct at any depth."""
     letters = Letters(declare(Late()))
 
     def atom(value: Any) -> int:

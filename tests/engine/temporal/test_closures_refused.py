@@ -1,4 +1,4 @@
-"""A predicate that cannot keep what it should have seen is refused, with its line and what to write instead."""
+"""A predicate whose variables cannot be captured is rejected, with its line and a suggested fix."""
 
 from __future__ import annotations
 
@@ -72,8 +72,8 @@ def asked_of_steps(_: Late) -> Formula[Tasks]:
     [all_made_before, made_in_a_list, one_of_a_list, one_of_a_map, made_in_a_loop, made_in_a_while,
      over_what_a_loop_computes, held_by_another, asked_of_steps],
 )  # fmt: skip
-def test_a_lambda_of_a_loop_that_is_over_is_refused(made: Made) -> None:
-    """It would be about the last round only; the error shows it, and says how to write it."""
+def test_a_lambda_from_a_finished_loop_is_refused(made: Made) -> None:
+    """It would see only the last iteration's value. The error points at it and suggests `i=i`."""
     with pytest.raises(SpecError) as refused:
         run(asking(made))
     problem = refused.value.problem
@@ -85,7 +85,7 @@ def test_a_lambda_of_a_loop_that_is_over_is_refused(made: Made) -> None:
 
 
 def test_a_collection_that_changes_is_refused() -> None:
-    """Nobody can keep what a list held, without taking it for another list."""
+    """Capturing the list's earlier contents would require a copy, which is a different list."""
 
     def made(_: Late) -> Formula[Tasks]:
         seen: list[int] = []
@@ -106,8 +106,8 @@ for NUMBER in range(3):
 KEPT = [eventually(lambda s, number=number: s.done[number]) for number in range(3)]  # type: ignore[misc]
 
 
-def test_a_variable_of_the_module_that_changes_is_refused() -> None:
-    """A loop at the top of a file changes it for every function."""
+def test_a_global_variable_that_changes_is_refused() -> None:
+    """A module-level loop changes the variable for every function."""
     with pytest.raises(SpecError, match=r"`NUMBER` was 0 .* but is 2 now"):
         run(asking(lambda _: all_of(*PARTS)))
     assert verdicts(asking(lambda _: all_of(*KEPT))) == {"claim": False}

@@ -1,4 +1,4 @@
-"""What is wrong in temporal properties and fairness is refused, by its code and at its place."""
+"""Invalid temporal properties and fairness are rejected with an error code and a source location."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ class Counting(Model[Count]):
 
 
 def with_property(function: Any, **more: Any) -> Model[Any]:
-    """The model with one temporal property, which returns what a function makes of the model."""
+    """A `Counting` model with one temporal property, which returns `function(model)`."""
 
     def asked(self: Counting) -> Formula[Count]:
         return function(self)  # type: ignore[no-any-return]
@@ -80,7 +80,7 @@ def with_property(function: Any, **more: Any) -> Model[Any]:
 
 
 def refused(model: Model[Any]) -> SpecError:
-    """The error that checking a model ends with."""
+    """The SpecError that checking a model raises."""
     with pytest.raises(SpecError) as caught:
         checker.check(model, engine="python", deadlock=False)
     return caught.value
@@ -134,8 +134,8 @@ WRONG: dict[str, tuple[str, Callable[[Any], Any]]] = {
 
 
 @pytest.mark.parametrize("what", WRONG)
-def test_what_is_no_formula_over_this_model_is_refused(what: str) -> None:
-    """The error has its code and says where in this file it is."""
+def test_an_invalid_formula_is_refused(what: str) -> None:
+    """The error has the expected code and points into this file."""
     code, function = WRONG[what]
     error = refused(with_property(function))
     assert error.problem.code == code
@@ -144,26 +144,25 @@ def test_what_is_no_formula_over_this_model_is_refused(what: str) -> None:
 
 
 def test_a_predicate_that_raises_is_an_error_in_every_state() -> None:
-    """An exception in an atom is no truth value: neither true nor false is made of it."""
+    """An exception in an atom is treated as neither true nor false."""
     error = refused(with_property(lambda m: eventually(lambda s: 1 // s.n == 5)))
     assert error.problem.code == "property/raises"
 
 
 @pytest.mark.parametrize("answer", [None, 1, "yes"])
-def test_a_predicate_that_answers_no_bool_is_an_error(answer: Any) -> None:
-    """Python's truth of other values is not taken for an answer."""
+def test_a_predicate_that_returns_no_bool_is_an_error(answer: Any) -> None:
+    """Python's truthiness is not applied."""
     error = refused(with_property(lambda m: always(lambda s: answer)))
     assert error.problem.code == "property/not-a-bool"
 
 
-def test_a_where_that_answers_no_bool_is_an_error() -> None:
-    """The same of the predicate over a step."""
+def test_a_where_that_returns_no_bool_is_an_error() -> None:
     error = refused(with_property(lambda m: eventually(taken(m.sets, where=lambda s, to: to))))
     assert error.problem.code == "property/not-a-bool"
 
 
 def test_a_formula_whose_automaton_is_too_large_is_refused() -> None:
-    """A pattern of many steps ahead is refused, rather than explored for ever."""
+    """Deeply nested `next_state` makes the automaton blow up."""
 
     def deep(m: Counting) -> Formula[Count]:
         at: Any = two
@@ -194,8 +193,7 @@ UNFAIR: dict[str, tuple[str, Callable[[Any], Any]]] = {
 
 
 @pytest.mark.parametrize("what", UNFAIR)
-def test_what_is_not_fairness_is_refused(what: str) -> None:
-    """A model assumes fairness and nothing else."""
+def test_an_assumption_other_than_fairness_is_refused(what: str) -> None:
     code, function = UNFAIR[what]
 
     def assumed(self: Counting) -> Formula[Count]:
@@ -206,8 +204,7 @@ def test_what_is_not_fairness_is_refused(what: str) -> None:
     assert error.problem.at is not None
 
 
-def test_fairness_for_each_value_needs_a_parameter_of_that_name() -> None:
-    """`per` names parameters of the action."""
+def test_per_must_name_a_parameter_of_the_action() -> None:
 
     def steps(self: Counting, s: Count, to: Small) -> Count | None:
         return Count(to)
@@ -217,8 +214,8 @@ def test_fairness_for_each_value_needs_a_parameter_of_that_name() -> None:
     assert error.problem.code == "fairness/action"
 
 
-def test_fairness_for_each_value_of_what_a_state_offers_is_for_each_of_its_type() -> None:
-    """Which values a state offers is not known beforehand; their type is."""
+def test_per_over_a_state_dependent_domain_ranges_over_its_type() -> None:
+    """The values that a state offers are not known in advance, but their type is."""
 
     def held(self: Counting, s: Count) -> tuple[int, ...]:
         return (0, 1, 2)
@@ -237,18 +234,18 @@ def test_fairness_for_each_value_of_what_a_state_offers_is_for_each_of_its_type(
 
 
 def test_a_formula_in_a_class_body_is_refused() -> None:
-    """It would be checked by nobody."""
+    """It would silently go unchecked."""
     error = refused(with_property(lambda m: eventually(two), lost=Always(eventually(two))))
     assert error.problem.code == "temporal/in-class-body"
 
 
-def test_an_action_that_is_left_out_is_known_and_never_taken() -> None:
-    """An action that these constants leave out is no mistake: no step is one of its."""
+def test_an_action_that_the_constants_exclude_is_never_taken() -> None:
+    """Mentioning it in a formula is not an error."""
     result = checker.check(with_property(lambda m: always(~taken(m.unused))), engine="python", deadlock=False)
     assert [prop.verdict.evidence.holds for prop in result.properties] == [True]
 
 
-def test_a_partial_function_is_for_the_reference_engine_alone() -> None:
+def test_functools_partial_works_only_in_the_reference_engine() -> None:
     """The native engine says what to write instead."""
     from functools import partial
 

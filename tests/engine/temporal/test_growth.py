@@ -1,4 +1,4 @@
-"""A state that is another one with more of something."""
+"""`has_grown` recognises a state that equals another except for larger numbers or collections."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ FOLLOWS = Server(Role.FOLLOWER, 1, (1,))
         (FOLLOWS, FOLLOWS),
     ],
 )
-def test_what_has_grown(before: Any, after: Any) -> None:
-    """Numbers and collections, as deep as they lie."""
+def test_larger_numbers_and_collections_are_growth(before: Any, after: Any) -> None:
+    """They are compared at any depth."""
     assert has_grown(before, after)
     assert before == after or not has_grown(after, before)
 
@@ -66,6 +66,6 @@ def test_what_has_grown(before: Any, after: Any) -> None:
         (FOLLOWS, Server(Role.LEADER, 2, (1, 2))),
     ],
 )
-def test_what_is_something_else(before: Any, after: Any) -> None:
-    """Another member, another role: that is no growth."""
+def test_other_changes_are_not_growth(before: Any, after: Any) -> None:
+    """Examples are a different member or a different role."""
     assert not has_grown(before, after)

@@ -1,4 +1,4 @@
-"""Hints say for which size they were tried, advise nobody to rely on faults, and know what tests a claim."""
+"""Fairness hints name the constants that they were tried with, and never rely on faults or on vacuity."""
 
 from __future__ import annotations
 
@@ -77,15 +77,15 @@ def test_a_hint_names_the_constants_that_it_was_tried_with() -> None:
     assert hints == ("it holds under weak fairness of `is_answered` (tried with patience=1 only).",)
 
 
-def test_nobody_is_advised_to_rely_on_faults() -> None:
-    """That faults go on happening is no assumption to make."""
+def test_no_hint_suggests_fairness_of_a_fault() -> None:
+    """A spec should not assume that faults keep happening."""
     prop = judged(run(AnsweredByFault()))["answered"]
     assert (prop.holds, prop.hints) == (False, ())
 
 
 @pytest.mark.parametrize(("model", "tests"), [(Asks(), True), (Beyond(), False)], ids=["asks", "beyond"])
-def test_fairness_that_leaves_no_cause_tests_nothing(model: Asks, tests: bool) -> None:
-    """Under weak fairness of a step beyond the bounds no behaviour may stay where the cause is true."""
+def test_fairness_that_rules_out_the_premise_is_vacuous(model: Asks, tests: bool) -> None:
+    """With weak fairness of a step beyond the bounds, no behaviour may stay in a state where the premise holds."""
     declaration = declare(model)
     liveness = liveness_of(declaration, declaration.temporal)
     assert liveness is not None

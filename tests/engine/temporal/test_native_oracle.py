@@ -23,7 +23,7 @@ MANY = st.lists(claims, min_size=6, max_size=10).map(tuple)
 
 
 def asking(case: Case, more: tuple[Tree, ...]) -> Walk:
-    """The model of a case with further claims."""
+    """The model of a case, with additional temporal properties."""
     base = type(case.model())
     body: dict[str, Any] = {"__module__": __name__}
     for number, tree in enumerate(more):
@@ -40,7 +40,7 @@ def _claim(tree: Tree) -> Any:
 
 
 def agree(case: Case, more: tuple[Tree, ...]) -> None:
-    """Both engines say the same with one worker and two, and the oracle says so too of what is not too large."""
+    """Assert that both engines agree, with one and two workers, and match the oracle on small formulas."""
     model = asking(case, more)
     python, alone, together = run(model), run(model, "native", workers=1), run(model, "native", workers=2)
     assert holding(alone) == holding(python)
@@ -65,5 +65,5 @@ QUIET = [HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too
 @settings(max_examples=4, deadline=None, suppress_health_check=QUIET)
 @given(cases, MANY)
 def test_native_code_agrees_with_the_reference_and_the_oracle(case: Case, more: tuple[Tree, ...]) -> None:
-    """Verdicts, and lassos that are fair and refute their claims, by generated code."""
+    """The verdicts match, and each lasso is fair and violates its property."""
     agree(case, more)

@@ -1,4 +1,4 @@
-"""The search for lassos against a checker of its own, on random models, formulas and fairness."""
+"""The lasso search against an independent oracle, on random models, formulas and fairness."""
 
 from __future__ import annotations
 
@@ -33,18 +33,18 @@ MOST_GUESSES = 6
 
 
 def found_by_search(case: Case, graph: Graph) -> TemporalOutcome:
-    """What the search says of a case."""
+    """The result of the lasso search for a case."""
     declaration = case.declaration()
     liveness = liveness_of(declaration, declaration.temporal)
     assert liveness is not None
     system = ReferenceSystem(declaration)
     source = Source(system, liveness.letters, list(graph.steps), None, lambda: None)
-    # Hints are looked for only where the exploration is whole; they have tests of their own.
+    # Hints are computed only for a complete exploration, and have their own tests.
     return findings(liveness, build_explicit_graph(source), source, whole=False)[0]
 
 
 def as_lasso(case: Case, graph: Graph, moves: tuple[Move, ...], loop: int) -> Lasso:
-    """A lasso that was found, made of the oracle's own steps; fails where one of them is none."""
+    """Rebuild a lasso from the oracle's graph, asserting that every step is in the graph."""
     names = [action.name for action in case.declaration().actions]
     states = [move.state for move in moves]
     assert states[0] in graph.initial
@@ -98,13 +98,13 @@ NESTED = (
 
 
 @pytest.mark.parametrize("case", [HIDDEN, REMOVED, TWICE_REMOVED, *NESTED])
-def test_the_search_agrees_where_chance_seldom_leads(case: Case) -> None:
-    """Cases that random ones hardly meet: no more than a part of a component is fair, untils within untils."""
+def test_the_search_agrees_with_the_oracle_on_rare_cases(case: Case) -> None:
+    """Random cases seldom have a component that is only partly fair, or nested `until`."""
     compare(case)
 
 
-def test_a_fair_loop_within_a_component_that_is_not_is_found() -> None:
-    """Strong fairness takes states out of a component, and what is left is searched again."""
+def test_a_fair_loop_within_an_unfair_component_is_found() -> None:
+    """Strong fairness removes states from a component, and the rest is searched again."""
     for case in (REMOVED, TWICE_REMOVED):
         finding = found_by_search(case, graph_of(case.declaration()))
         assert finding.holds is False
@@ -114,13 +114,13 @@ def test_a_fair_loop_within_a_component_that_is_not_is_found() -> None:
 @pytest.mark.parametrize(
     ("case", "holds"), list(zip(NESTED, (True, False, False, False, False), strict=True))
 )
-def test_untils_within_untils_are_judged_by_what_stands_before_each(case: Case, holds: bool) -> None:
+def test_nested_untils_keep_each_left_operand(case: Case, holds: bool) -> None:
     """p until (q until r) is not q until r."""
     assert compare(case) == holds
 
 
 def compare(case: Case) -> bool:
-    """Whether the claim holds, after both have said the same and a refutation was looked at."""
+    """Assert that the search and the oracle agree and that any lasso is valid. Return whether the claim holds."""
     formula = case.meant(case.walk)
     if guesses(formula) > MOST_GUESSES:
         return found_by_search(case, graph_of(case.declaration())).holds is True
@@ -129,7 +129,9 @@ def compare(case: Case) -> bool:
     finding = found_by_search(case, graph)
     wrong = refuted(graph, formula, fairness)
     assert wrong == (finding.holds is False), finding.ground
-    if finding.holds is None:  # nothing that stays within the bounds is fair, also as the claim assumes
+    if (
+        finding.holds is None
+    ):  # no fair behaviour stays within the bounds, given the claim's own assumptions too
         assumed = [part for part in subformulas(formula) if isinstance(part, Fair)]
         assert not refuted(graph, any_of(), [*fairness, *assumed])
     else:
@@ -145,15 +147,14 @@ def compare(case: Case) -> bool:
 @settings(max_examples=200, deadline=None, suppress_health_check=QUIET)
 @given(cases)
 def test_the_search_agrees_with_an_exact_oracle(case: Case) -> None:
-    """A claim holds by the search where it holds by the tableau; a lasso that is shown refutes it."""
+    """The verdicts match the tableau's, and any reported lasso violates the claim."""
     compare(case)
 
 
 @settings(max_examples=200, deadline=None, suppress_health_check=QUIET)
 @given(cases)
-def test_no_short_lasso_refutes_what_holds(case: Case) -> None:
-    """Lassos of a few positions, listed one by one, refute only what search and tableau say is refuted; and
-    a loop that they found is not missed for its being longer than needed."""
+def test_no_short_lasso_refutes_a_claim_that_holds(case: Case) -> None:
+    """If enumerating short lassos finds a fair counterexample, the search and the tableau must find one too."""
     formula = case.meant(case.walk)
     declaration = case.declaration()
     graph, fairness = graph_of(declaration), fairness_of(declaration)
@@ -167,7 +168,7 @@ def test_no_short_lasso_refutes_what_holds(case: Case) -> None:
 @settings(max_examples=60, deadline=None, suppress_health_check=QUIET)
 @given(cases)
 def test_the_whole_check_agrees_with_the_oracle(case: Case) -> None:
-    """`check` of the model, hints and all, says what the oracle says; it shows the lasso that was found."""
+    """`check` gives the oracle's verdict, and the oracle confirms its lassos and hints."""
     formula = case.meant(case.walk)
     assume(guesses(formula) <= MOST_GUESSES)
     result = check(case.model(), engine="python", deadlock=False)
@@ -200,7 +201,7 @@ HINTED = [
 
 
 def test_a_hint_is_about_the_whole_property() -> None:
-    """What makes one part of a conjunction hold is no hint where another part stays refuted."""
+    """Fairness that fixes one conjunct is not suggested if another conjunct is still violated."""
     case = Case(Walk(gone=((0, 1),)), ("and", ("eventually", ("in", 1)), ("always", ("home",))))
     claim = next(
         p for p in check(case.model(), engine="python", deadlock=False).properties if p.name == "claim"
@@ -210,7 +211,6 @@ def test_a_hint_is_about_the_whole_property() -> None:
 
 @pytest.mark.parametrize(("case", "hint"), HINTED)
 def test_a_hint_names_the_weakest_fairness_that_is_enough(case: Case, hint: str) -> None:
-    """Weak fairness where that is enough, strong where it is not."""
     claim = next(
         p for p in check(case.model(), engine="python", deadlock=False).properties if p.name == "claim"
     )
@@ -224,8 +224,8 @@ TOO_FAR = Case(
 )
 
 
-def test_a_step_beyond_the_bounds_is_enabled_whatever_is_asked_about_where_it_leads() -> None:
-    """What cannot be asked of a state outside its type is not answered with no: to stop is then not fair."""
+def test_a_step_beyond_the_bounds_is_enabled_whatever_its_next_state_condition() -> None:
+    """A condition that cannot be evaluated on an out-of-bounds state is not taken as false, so stuttering is unfair."""
     assert found_by_search(TOO_FAR, graph_of(TOO_FAR.declaration())).holds is None
 
 
@@ -244,8 +244,8 @@ class Lying(ExplicitGraph):
         Case(Walk(gone=((0, 1),)), ("eventually", ("in", 1)), (GOES_ON,)),
     ],
 )
-def test_a_lasso_is_believed_only_if_it_is_fair_and_refutes_the_claim(case: Case) -> None:
-    """One that does not is a fault of ours, and no verdict."""
+def test_a_lasso_is_accepted_only_if_it_is_fair_and_refutes_the_claim(case: Case) -> None:
+    """Any other lasso is an internal error, not a verdict."""
     declaration = case.declaration()
     liveness = liveness_of(declaration, declaration.temporal)
     assert liveness is not None

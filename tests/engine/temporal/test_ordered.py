@@ -1,4 +1,4 @@
-"""The parts of a formula are in the same order in every run, however a set gives its members."""
+"""Subformulas have a deterministic order that does not depend on set iteration order."""
 
 import os
 import subprocess
@@ -13,15 +13,15 @@ def fair(action: str, **arguments: str) -> Formula:
     return Fair("strong", Taken((Pattern(action, tuple(arguments.items())),)))
 
 
-def test_parts_that_differ_in_arguments_are_sorted_and_others_stay() -> None:
-    """Also deep within a formula."""
+def test_subformulas_that_differ_only_in_arguments_are_sorted() -> None:
+    """This applies at any depth."""
     a, b, other = fair("send", to="a"), fair("send", to="b"), fair("crash")
     formula = ordered(Always(Eventually(Conjunction((b, other, a)))))
     assert formula == Always(Eventually(Conjunction((a, b, other))))
 
 
 def test_the_report_of_a_lasso_is_the_same_in_every_run() -> None:
-    """Its assumptions come from a set of messages, whose order changes with the seed of hashes."""
+    """The assumptions come from a set of messages, whose order depends on the hash seed."""
     command = [sys.executable, "-m", "checker", "check", "two-phase-commit-sites-stay-down", "-c", "sites=2"]
     options = ["--property", "ac5_everyone_decides", "--brief", "--engine", "python"]
     said = {

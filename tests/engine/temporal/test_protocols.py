@@ -1,4 +1,4 @@
-"""Protocols whose liveness is known: what holds under the right fairness, and what fails without."""
+"""Protocols with known liveness results, which hold under the right fairness and fail without it."""
 
 from __future__ import annotations
 
@@ -83,8 +83,8 @@ MODELS = [pytest.param(model, id=f"{type(model).__name__}-{n}") for n, model in 
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("model", MODELS)
-def test_the_verdicts_on_known_protocols_are_the_known_ones(model: Model[Any], engine: str) -> None:
-    """Fairness that is enough is enough, and without it there is a lasso of real steps that is fair."""
+def test_known_protocols_get_the_expected_verdicts(model: Model[Any], engine: str) -> None:
+    """Each violation has a fair lasso made of real steps."""
     result = run(model, engine)
     assert holding(result) == KNOWN[model]
     assert [p.name for p in result.properties if p.kind != "temporal" and not p.holds] == []
@@ -111,6 +111,6 @@ SMALL = (
 
 
 @pytest.mark.parametrize("model", SMALL, ids=lambda model: type(model).__name__)
-def test_the_oracle_knows_the_same_of_small_protocols(model: Model[Any]) -> None:
-    """The tableau, which knows no symmetry, says the same of them."""
+def test_the_oracle_agrees_on_small_protocols(model: Model[Any]) -> None:
+    """The tableau does not use symmetry."""
     assert holding(run(model)) == oracle_verdicts(model)

@@ -1,6 +1,6 @@
-"""Mistakes that other checkers of liveness made, each as a small model that would show it here.
+"""Liveness bugs of other model checkers, each as a small model that would expose the same bug here.
 
-Every model is our own; what went wrong is told in the tests' docstrings.
+The models are our own. The tests' docstrings describe the bugs.
 """
 
 from __future__ import annotations
@@ -68,13 +68,13 @@ class Roundabout(Roads):
 
 @each_engine
 def test_stateright_a_path_that_joins_an_explored_state_is_not_forgotten(engine: str) -> None:
-    """What one path to a state has seen is not believed of another path to it."""
+    """Progress along one path to a state must not be credited to another path to that state."""
     assert verdicts(Roads(), engine) == {"passes_1": False, "passes_1_or_2": True, "arrives": True}
 
 
 @each_engine
 def test_stateright_a_cycle_that_closes_at_an_explored_state_is_a_behaviour(engine: str) -> None:
-    """Going round for ever by states that are all known is a behaviour that never arrives."""
+    """A cycle through states that were already visited is a behaviour that never arrives."""
     result = run(Roundabout(), engine)
     assert verdicts(Roundabout(), engine) == {"passes_1": False, "passes_1_or_2": True, "arrives": False}
     states, loop = shown(judged(result)["arrives"])
@@ -82,8 +82,8 @@ def test_stateright_a_cycle_that_closes_at_an_explored_state_is_a_behaviour(engi
 
 
 @each_engine
-def test_stateright_a_cycle_off_the_way_is_found_behind_a_stem(engine: str) -> None:
-    """The cycle need not go by the initial state, nor end where the search was deepest."""
+def test_stateright_a_cycle_behind_a_stem_is_found(engine: str) -> None:
+    """The cycle need not pass through the initial state, nor end at the deepest state."""
     result = run(Roads(jumps=((0, 1), (1, 2), (2, 1), (2, 3))), engine)
     states, loop = shown(judged(result)["arrives"])
     assert ([s.vertex for s in states], loop) == ([0, 1, 2, 1], 1)
@@ -133,7 +133,7 @@ def test_tla_rs_eventually_always_is_neither_dropped_nor_taken_for_eventually(en
 
 @each_engine
 def test_tla_rs_a_loop_has_the_steps_of_the_model_in_their_order(engine: str) -> None:
-    """The loop is a way round by real steps, not the states of a component in any order."""
+    """The loop must be a real cycle, not the states of a component in arbitrary order."""
     states, loop = shown(judged(run(Ring(), engine))["leaves_zero_for_good"])
     assert ([s.x for s in states], loop) == ([0, 1, 2, 0], 0)
 
@@ -161,7 +161,7 @@ class Once(Model[Tick]):
 
 @each_engine
 def test_tla_rs_a_behaviour_may_stop_where_fairness_does_not_forbid_it(engine: str) -> None:
-    """Without fairness the first state may stay for ever, though a step is enabled."""
+    """Without fairness, a behaviour may stutter forever in the initial state although a step is enabled."""
     result = run(Once(), engine)
     assert verdicts(Once(), engine) == {"rises": False, "rises_if_fair": True}
     assert shown(judged(result)["rises"]) == ([Tick(0)], 0)
@@ -200,7 +200,7 @@ class Idle(Grow):
 @each_engine
 @pytest.mark.parametrize("model", [Grow(), Idle()])
 def test_tla_rs_a_step_that_changes_nothing_satisfies_no_fairness(model: Grow, engine: str) -> None:
-    """Fairness is to steps that change the state: one that does not is not taken, however it is written."""
+    """Fairness counts only steps that change the state, however a stuttering step is written."""
     assert verdicts(model, engine) == {"is_grown": True}
 
 
@@ -243,14 +243,14 @@ class Driven(Counter):
 
 @each_engine
 def test_quint_1501_a_false_property_of_an_unbounded_counter_is_violated(engine: str) -> None:
-    """A behaviour that never repeats a state is no reason to find nothing: it may stop."""
+    """The counter never repeats a state, but a behaviour that stutters is still a counterexample."""
     expected = {"is_negative": False, "becomes_negative": False, "stays_small": False}
     assert verdicts(Counter(), engine) == expected
 
 
 @each_engine
-def test_quint_1501_what_no_behaviour_tests_is_not_said_to_hold(engine: str) -> None:
-    """Where every fair behaviour leaves the bounds, nothing holds, false or true."""
+def test_quint_1501_a_vacuous_property_is_not_reported_as_holding(engine: str) -> None:
+    """If every fair behaviour leaves the bounds, every verdict is unknown."""
     found = verdicts(Driven(), engine)
     assert found == {"is_negative": None, "becomes_negative": None, "stays_small": None}
 
@@ -259,6 +259,6 @@ MODELS = (Roads(), Roundabout(), Ring(), Once(), Grow(), Idle(), Counter())
 
 
 @pytest.mark.parametrize("model", MODELS, ids=lambda model: type(model).__name__)
-def test_the_oracle_says_the_same_of_these_models(model: Model[object]) -> None:
-    """What these tests expect was not only thought out: the tableau says it too."""
+def test_the_oracle_agrees_on_these_models(model: Model[object]) -> None:
+    """The tableau confirms the expected verdicts above."""
     assert verdicts(model) == oracle_verdicts(model)

@@ -1,6 +1,6 @@
-"""Mistakes that TLC made in liveness, and still makes with symmetry, each as a small model that would show it here.
+"""Liveness bugs that TLC had, or still has with symmetry, each as a small model that would expose it here.
 
-Every model is our own; what went wrong is told in the tests' docstrings.
+The models are our own. The tests' docstrings describe the bugs.
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ TEAMS = [
 
 @pytest.mark.parametrize(("engine", "workers"), TEAMS)
 def test_tlc_971_several_workers_miss_no_violation(engine: str, workers: int | None) -> None:
-    """Two states that lead to each other: whoever explores which first, the loop between them is there."""
+    """The cycle between two states must be found, whichever worker explores which state first."""
     expected = {"lit_at_most_once": False, "lit_again_and_again": False, "lit_or_dark": True}
     assert verdicts(Switch(), engine, workers=workers) == expected
 
@@ -130,8 +130,8 @@ class BothWays(Model[Tick]):
 
 
 @each_engine
-def test_tlc_201_steps_are_told_apart_from_their_reverse(engine: str) -> None:
-    """Fairness that is assumed holds, though the loop could be had from edges of another component's way."""
+def test_tlc_201_steps_are_distinguished_from_their_reverse(engine: str) -> None:
+    """Assumed fairness must hold, even though other edges connect the same states."""
     assert verdicts(BothWays(), engine) == {
         "is_fair": True,
         "turns_for_ever": True,
@@ -178,8 +178,7 @@ class Constant(Model[Tick]):
 
 
 @each_engine
-def test_tlc_604_constant_parts_make_no_violation_and_hide_none(engine: str) -> None:
-    """A formula of constants is judged like any other."""
+def test_tlc_604_constant_subformulas_neither_cause_nor_hide_a_violation(engine: str) -> None:
     assert verdicts(Constant(), engine) == {
         "eventually_true": True,
         "eventually_false": False,
@@ -242,7 +241,7 @@ class Broadcast(Model[Air]):
 @each_engine
 @pytest.mark.parametrize("symmetry", [False, True])
 def test_tlc_644_symmetry_invents_no_violation(engine: str, symmetry: bool) -> None:
-    """Exchanged words and nodes make no behaviour in which somebody never hears."""
+    """Permuting words and nodes must not produce a behaviour in which some node never hears."""
     result = run(Broadcast(), engine, symmetry=symmetry)
     assert (result.symmetry is not None) == symmetry
     assert verdicts(Broadcast(), engine, symmetry=symmetry) == {
@@ -301,7 +300,7 @@ class Watched(Juggling):
 
 @each_engine
 def test_tlc_59_symmetry_hides_no_violation(engine: str) -> None:
-    """Two nodes may hand on between them for ever, and the third waits: it must not be taken for either."""
+    """Two nodes may pass the token between them forever. The waiting third must not be confused with them."""
     expected = {"it_moves_for_ever": True, "it_comes_to_rest": False}
     assert verdicts(Juggling(), engine) == expected
     result = run(Watched(), engine)
@@ -310,8 +309,8 @@ def test_tlc_59_symmetry_hides_no_violation(engine: str) -> None:
 
 
 @each_engine
-def test_tlc_816_a_lasso_under_symmetry_has_no_step_that_cannot_be(engine: str) -> None:
-    """Every step that is shown is one of the model without symmetry, and the loop closes on a state."""
+def test_tlc_816_a_lasso_under_symmetry_has_only_real_steps(engine: str) -> None:
+    """Every step exists in the unreduced model, and the loop closes on a state rather than an orbit."""
     result = run(Juggling(), engine)
     assert result.symmetry is not None
     graph = graph_of(declare(Juggling()))
@@ -324,6 +323,6 @@ MODELS = (Switch(), BothWays(), Constant(), Broadcast(), Juggling(), Watched())
 
 
 @pytest.mark.parametrize("model", MODELS, ids=lambda model: type(model).__name__)
-def test_the_oracle_says_the_same_of_these_models(model: Model[object]) -> None:
-    """What these tests expect was not only thought out: the tableau says it too."""
+def test_the_oracle_agrees_on_these_models(model: Model[object]) -> None:
+    """The tableau confirms the expected verdicts above."""
     assert verdicts(model) == oracle_verdicts(model)

@@ -120,13 +120,13 @@ EXPECTED = {
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("model", [Both(), FairToA()])
 def test_a_step_belongs_to_all_actions_that_make_it(engine: str, model: Both) -> None:
-    """In formulas and in fairness."""
+    """This applies both in formulas and in fairness."""
     assert verdicts(model, engine) == EXPECTED
     assert by_the_oracle(model) == EXPECTED
 
 
 def test_a_replayed_step_belongs_to_all_of_them_too() -> None:
-    """Whichever of them the trace names."""
+    """It does not matter which of the actions the trace names."""
     model = Both()
     declaration = declare(model)
     moves = [Move(Place(0)), Move(Place(1), 0), Move(Place(0), 2)]
@@ -193,8 +193,8 @@ class Lamps(Model[Room]):
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("symmetry", [True, False])
-def test_symmetry_keeps_apart_what_leads_to_one_orbit(engine: str, symmetry: bool) -> None:
-    """The same verdicts, and those of the oracle."""
+def test_symmetry_does_not_merge_different_steps_into_one_orbit(engine: str, symmetry: bool) -> None:
+    """The verdicts are the same with and without symmetry, and match the oracle's."""
     expected = {"the_clock_lights_some": True, "the_hand_does_all": True, "the_clock_does_all": False}
     result: Any = run(Lamps(), engine, symmetry=symmetry)
     assert (result.symmetry is not None) == symmetry
@@ -236,6 +236,6 @@ class LargeBoth(Model[Pair]):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_what_is_left_to_cpython_is_the_same_step(engine: str) -> None:
-    """All steps of such a state are."""
+def test_a_step_that_escapes_to_cpython_is_shared_too(engine: str) -> None:
+    """CPython then computes all steps of that state."""
     assert verdicts(LargeBoth(), engine) == {"both": True}

@@ -1,4 +1,4 @@
-"""Symmetry on against off: the same verdicts, and lassos of real steps wherever orbits were searched."""
+"""Symmetry reduction changes no liveness verdict, and its lassos consist of real steps."""
 
 from __future__ import annotations
 
@@ -102,8 +102,8 @@ class Cup(Model[Round]):
 
 
 @each_engine
-def test_a_loop_of_orbits_is_repeated_until_it_is_one_of_states(engine: str) -> None:
-    """Passing the cup on leads from the orbit to itself; it is back at the first guest after three steps."""
+def test_a_loop_of_orbits_is_unrolled_until_it_closes_on_a_state(engine: str) -> None:
+    """Passing the cup is a self-loop on the orbit, but it takes three steps to return to the first guest."""
     result = run(Cup(), engine)
     assert result.symmetry is not None
     assert result.states.distinct < run(Cup(), engine, symmetry=False).states.distinct
@@ -113,8 +113,8 @@ def test_a_loop_of_orbits_is_repeated_until_it_is_one_of_states(engine: str) -> 
 
 
 @each_engine
-def test_a_step_within_an_orbit_is_a_step(engine: str) -> None:
-    """Passing on changes the state though not its orbit: it is enabled and taken, so no behaviour stops."""
+def test_a_step_within_an_orbit_is_not_stuttering(engine: str) -> None:
+    """Passing the cup changes the state but not its orbit, so it counts as enabled and taken."""
     found = {symmetry: holding(run(Cup(), engine, symmetry=symmetry)) for symmetry in (True, False)}
     assert found[True] == found[False]
     assert found[True] == {
@@ -186,10 +186,10 @@ class PerGuest(Model[Moods]):
 
 @each_engine
 @pytest.mark.parametrize("model", [Named(), Favoured(), PerGuest()], ids=lambda model: type(model).__name__)
-def test_symmetry_is_off_where_members_are_told_apart_and_a_note_says_so(
+def test_symmetry_is_disabled_with_a_note_if_a_formula_distinguishes_members(
     model: Model[Any], engine: str
 ) -> None:
-    """A parameter, a `where` and fairness `per` a member all name members; the verdicts are those without."""
+    """A parameter, a `where` or `per` fairness can name a member. The verdicts match an unreduced search."""
     result = run(model, engine)
     assert result.symmetry is None
     assert [note for note in result.notes if "symmetry" in note.lower()] != []
@@ -203,7 +203,6 @@ def test_symmetry_is_off_where_members_are_told_apart_and_a_note_says_so(
 @each_engine
 @pytest.mark.parametrize("model", [Barrier(), Cup()], ids=lambda model: type(model).__name__)
 def test_fairness_of_whole_actions_keeps_symmetry_and_verdicts(model: Model[Any], engine: str) -> None:
-    """What speaks of no member is searched by orbits, and comes out as without."""
     result = run(model, engine)
     assert result.symmetry is not None
     assert holding(result) == holding(run(model, engine, symmetry=False))
@@ -212,7 +211,7 @@ def test_fairness_of_whole_actions_keeps_symmetry_and_verdicts(model: Model[Any]
 @pytest.mark.parametrize("model", [Cup(), TestAndSet(), Barrier()], ids=lambda model: type(model).__name__)
 @pytest.mark.skipif("native" not in ENGINES, reason="several workers are the native engine's")
 def test_any_number_of_workers_finds_the_same_lasso(model: Model[Any]) -> None:
-    """Verdicts, lassos and what is said of them are those of one worker."""
+    """Verdicts, lassos and explanations are identical."""
     told = []
     for workers in (1, 2, 3):
         result = run(model, "native", workers=workers)
@@ -278,7 +277,7 @@ WEBS = st.builds(
 
 
 def agree(model: Asked) -> None:
-    """Orbits and states give the same verdicts, and a lasso of orbits refutes what it is said to refute."""
+    """Assert that symmetry changes no verdict, and that each lasso violates its property."""
     with_orbits = run(model, keep_going=True)
     assert with_orbits.symmetry is not None
     assert holding(with_orbits) == holding(run(model, symmetry=False, keep_going=True))
@@ -296,5 +295,4 @@ def agree(model: Asked) -> None:
 @settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(WEBS)
 def test_symmetry_changes_no_verdict_of_a_random_web(model: Asked) -> None:
-    """Whatever the rules, orbits say what states say."""
     agree(model)

@@ -1,4 +1,4 @@
-"""What reports say of formulas: titles, reasons, places of errors, and who tells members apart."""
+"""How reports describe formulas: titles, explanations, error locations and notes on symmetry."""
 
 from __future__ import annotations
 
@@ -41,36 +41,34 @@ each_engine = pytest.mark.parametrize("engine", ENGINES)
 # -- titles ----------------------------------------------------------------------------------------
 
 
-def test_a_lambda_that_says_nothing_of_a_state_is_shown_whole() -> None:
+def test_a_constant_lambda_is_shown_in_full() -> None:
     """`True` alone would be read as a formula."""
     assert formula_title(eventually(lambda s: True)) == "eventually(lambda s: True)"
 
 
-def test_a_where_that_asks_for_nothing_is_left_out() -> None:
-    """Any step is any step."""
+def test_a_where_that_is_always_true_is_omitted() -> None:
     assert steps_title(taken(Counting.adds, where=lambda s, t: True)) == "adds"
     assert steps_title(taken(where=lambda s, after: True)) == "any step"
     assert steps_title(taken(where=lambda s: s.n == 1)) == "any step where s.n == 1"
 
 
-def test_a_predicate_that_takes_no_state_is_shown_with_what_it_takes() -> None:
-    """What it returns is not what is wrong with it."""
+def test_a_predicate_with_the_wrong_arity_is_shown_with_its_parameters() -> None:
     error = refused(with_property(lambda m: eventually(lambda s, t: True)))
     assert error.problem.what == "`lambda s, t: True` does not take one state"
 
 
-# -- where an answer is no truth value -------------------------------------------------------------
+# -- predicates that return no bool ----------------------------------------------------------------
 
 
 def is_high(s: Count) -> Any:
-    """No truth value where it is 1."""
+    """Returns a non-bool when `s.n` is 1."""
     if s.n == 1:
         return 3
     return s.n == 2
 
 
 def is_high_too(self: Any, s: Count) -> Any:
-    """The same as a method."""
+    """Like `is_high`, but used as a method."""
     return 4 if s.n else False
 
 
@@ -84,8 +82,8 @@ NO_BOOL: dict[str, Callable[[Any], Any]] = {
 
 
 @pytest.mark.parametrize("what", NO_BOOL)
-def test_a_predicate_that_answers_no_bool_is_shown_in_the_spec(what: str) -> None:
-    """The place is the expression of a lambda, or the `return` that was left through."""
+def test_a_non_bool_result_is_located_in_the_spec(what: str) -> None:
+    """The location is the body of a lambda, or the `return` that was executed."""
     error = refused(with_property(NO_BOOL[what], is_high=is_high_too))
     place = error.problem.at
     assert place is not None
@@ -105,8 +103,8 @@ def test_a_predicate_that_answers_no_bool_is_shown_in_the_spec(what: str) -> Non
 
 
 @pytest.mark.parametrize("what", ["a lambda", "a lambda, later", "a where"])
-def test_both_engines_show_the_same_place(what: str) -> None:
-    """The compiler refuses the type before anything runs, CPython the first value; both at the expression."""
+def test_both_engines_report_the_same_location(what: str) -> None:
+    """The compiler rejects the type and CPython the first value, but both point at the expression."""
     places = []
     for engine in ENGINES:
         with pytest.raises(SpecError) as caught:
@@ -120,8 +118,7 @@ def test_both_engines_show_the_same_place(what: str) -> None:
 
 
 @each_engine
-def test_a_behaviour_that_stops_is_not_said_to_come_again(engine: str) -> None:
-    """Its last state stays; nothing comes round."""
+def test_a_stuttering_lasso_is_not_described_as_recurring(engine: str) -> None:
     model = with_property(lambda m: eventually_always(lambda s: s.n == 2))
     prop = judged(run(model, engine))["asked"]
     assert prop.trace is not None
@@ -129,14 +126,14 @@ def test_a_behaviour_that_stops_is_not_said_to_come_again(engine: str) -> None:
     assert prop.why == ("`s.n == 2` never becomes permanently true: it is false in state 0, where it stops",)
 
 
-def test_a_behaviour_that_goes_round_is_said_to_come_again() -> None:
-    """The state at fault is one of the loop."""
+def test_a_cyclic_lasso_is_described_as_recurring() -> None:
+    """The offending state is in the loop."""
     model = with_property(lambda m: eventually_always(~taken(m.sets)))
     (why,) = judged(run(model))["asked"].why
     assert why.endswith(", which recurs infinitely often")
 
 
-# -- who tells members apart -----------------------------------------------------------------------
+# -- notes on symmetry -----------------------------------------------------------------------------
 
 
 class Cat(Sort, label="c"):
@@ -196,8 +193,10 @@ class NamedByFairness(Cats):
     ids=lambda value: type(value).__name__,
 )
 @each_engine
-def test_the_note_on_symmetry_names_who_tells_members_apart(model: Model[Any], who: str, engine: str) -> None:
-    """The property or the assumption of fairness."""
+def test_the_note_on_symmetry_names_what_distinguishes_members(
+    model: Model[Any], who: str, engine: str
+) -> None:
+    """That is either the property or the fairness assumption."""
     (note,) = [note for note in run(model, engine).notes if note.startswith("no symmetry")]
     assert note.startswith(f"no symmetry over `Cat`: {who} tells its members apart")
 
@@ -227,8 +226,8 @@ class EachCat(Cats):
         return eventually_always(lambda s: all(s.awake.values()))
 
 
-def test_assumptions_of_one_kind_differ_in_values_only() -> None:
-    """Given by place, by name, or in what a `where` takes from around it."""
+def test_assumptions_that_differ_only_in_values_are_grouped() -> None:
+    """The values may be positional arguments, keyword arguments, or variables that a `where` captures."""
     prop = judged(run(EachCat()))["all_stay_awake"]
     assert prop.trace is not None
     kinds: dict[str, int] = {}

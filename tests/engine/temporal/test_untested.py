@@ -1,4 +1,4 @@
-"""Notes on claims that nothing tests say of which values and parts that is so, and of no others."""
+"""A vacuity note names exactly the parameter values and conjuncts that no behaviour tests."""
 
 from __future__ import annotations
 
@@ -180,17 +180,17 @@ EXPECTED: list[tuple[Model[Any], list[str]]] = [
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(("model", "notes"), EXPECTED, ids=lambda value: type(value).__name__)
-def test_a_note_says_of_which_values_and_parts_nothing_tests_them(
+def test_a_note_names_the_untested_values_and_conjuncts(
     model: Model[Any], notes: list[str], engine: str
 ) -> None:
-    """A property is said to be untested only where all its claims are."""
+    """A whole property is reported as untested only if all its claims are."""
     result = run(model, engine)
     assert {prop.holds for prop in judged(result).values()} == {True}
     assert [note for note in result.notes if "tests" in note] == notes
 
 
-def test_nothing_is_said_of_states_that_were_not_looked_at() -> None:
-    """A budget ended the search before place 2: that it is reached by no state is not known."""
+def test_an_incomplete_search_gives_no_vacuity_note() -> None:
+    """The budget ran out before position 2, so it is not known to be unreachable."""
     result = run(Lazy(), max_states=2)
     assert result.stopped is not None
     assert [note for note in result.notes if "tests" in note] == []

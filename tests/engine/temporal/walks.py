@@ -1,7 +1,7 @@
-"""A model whose steps a test chooses, and formulas and fairness as plain data, which shrinks and prints well.
+"""A table-driven model, with formulas and fairness as plain data that Hypothesis can shrink and print.
 
-A formula is nested tuples, `("until", ("in", 0, 2), ("taken", "hop", ("side", True)))`; `formula` makes the
-real one of it.  The model is a walk on a few vertices whose steps are tables among its constants.
+A formula is written as nested tuples, such as `("until", ("in", 0, 2), ("taken", "hop", ("side", True)))`, and
+`formula` converts it. The model walks over a few vertices, and its constants hold the transition tables.
 """
 
 from __future__ import annotations
@@ -167,10 +167,11 @@ _SELECTED: dict[str, Callable[..., bool]] = {
 
 
 def formula(model: Walk, tree: Tree, *, loops: bool = True) -> Formula[At]:
-    """The formula that a tree describes.
+    """Convert a tuple tree to a formula.
 
-    `("each", 1, 2)` is that every one of these vertices is visited some time, and `jump` does not lead there for ever.  With
-    `loops` it is made by lambdas over the variable of a loop, else by functions that are given the vertex.
+    `("each", 1, 2)` means that each of these vertices is eventually visited, and that `jump` does not lead there
+    forever. With `loops`, it is built from lambdas over a loop variable. Otherwise it is built from functions that
+    take the vertex.
     """
     kind, *parts = tree
     if kind == "each":
@@ -287,7 +288,7 @@ CONSTANTS = ("starts", "gone", "left", "right", "jumps", "walls", "ends")
 
 
 def _again(function: Any) -> Any:
-    """The same function as another object, to be marked otherwise."""
+    """Copy a function, so that the copy can be decorated differently."""
     found = FunctionType(
         function.__code__,
         function.__globals__,

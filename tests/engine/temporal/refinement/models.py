@@ -1,4 +1,4 @@
-"""Small models that refine one another, rightly and wrongly."""
+"""Small models with correct and incorrect refinements."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The abstract model of a refinement: its constants, and what does not fit together."""
+"""How the abstract model of a refinement gets its constants, and the errors for models that do not match."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ class Below(Model[Number]):
 
 
 def below(*, abstract: Any = Above, result: Any = Number, sizes: bool = False, **given: str) -> Model[Any]:
-    """A model with a refinement that is declared in this way."""
+    """Build a model whose refinement is declared with the given arguments."""
 
     @refines(abstract, **given)
     def as_above(self: Any, s: Number) -> Any:
@@ -92,20 +92,20 @@ def below(*, abstract: Any = Above, result: Any = Number, sizes: bool = False, *
 
 
 def constants(model: Model[Any]) -> dict[str, Any]:
-    """Those of the abstract model."""
+    """The constants of the abstract model."""
     declaration = declare(model)
     found = abstract_of(declaration, declaration.refinements[0])
     return {one.name: one.value for one in found.constants}
 
 
-def test_constants_are_those_of_the_same_name() -> None:
-    """What the concrete model does not have keeps its default."""
+def test_constants_are_matched_by_name() -> None:
+    """A constant that the concrete model lacks keeps its default."""
     assert constants(below()) == {"nodes": 2, "most": 3, "extra": 7}
     assert constants(Paxos(acceptors=5, max_ballot=3)) == {"acceptors": 5, "values": 2, "max_ballot": 3}
 
 
 def test_constants_are_given_as_expressions() -> None:
-    """Over the constants of the concrete model, also those of the same name."""
+    """The expressions range over the concrete model's constants, and override matching by name."""
     assert constants(below(most="most - half", extra="10 * most")) == {"nodes": 2, "most": 2, "extra": 30}
     assert constants(TableInALargerHall(most=4)) == {"seats": 2, "most": 5}
 
@@ -123,10 +123,8 @@ def test_constants_are_given_as_expressions() -> None:
         ({"abstract": Number}, "refinement/not-a-model", "which is not a model"),
     ],
 )
-def test_what_does_not_fit_together_is_told_at_the_mapping(
-    made: dict[str, Any], code: str, said: str
-) -> None:
-    """Before anything is explored, on every engine, and also where the refinement is not asked about."""
+def test_a_mismatch_is_reported_at_the_mapping(made: dict[str, Any], code: str, said: str) -> None:
+    """It is reported before the search starts, even if the refinement is not selected."""
     with pytest.raises(SpecError, match=said) as raised:
         check(below(**made), properties=["deadlock_freedom"])
     assert raised.value.problem.code == code
@@ -134,6 +132,5 @@ def test_what_does_not_fit_together_is_told_at_the_mapping(
     assert raised.value.problem.instead
 
 
-def test_the_same_size_is_no_mistake() -> None:
-    """A sort may have its size from constants of different names."""
+def test_a_sort_may_take_its_size_from_a_differently_named_constant() -> None:
     assert constants(below(sizes=True, nodes="other"))["nodes"] == 3

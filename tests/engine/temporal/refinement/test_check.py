@@ -1,4 +1,4 @@
-"""Refinements checked: verdicts, traces, and the same answers from every engine."""
+"""Refinement checking gives the same verdicts and traces on every engine."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ NAMED = [pytest.param(model, steps, id=type(model).__name__) for model, steps in
 
 
 def name_of(model: Model[Any]) -> str:
-    """The mapping of a model."""
+    """The name of a model's first refinement mapping."""
     return declare(model).refinements[0].name
 
 
@@ -77,7 +77,7 @@ def name_of(model: Model[Any]) -> str:
 def test_a_refinement_holds_or_has_a_shortest_counterexample(
     model: Model[Any], steps: int | None, engine: Engine, symmetry: bool
 ) -> None:
-    """The same from both engines, with symmetry and without; the abstract behaviour stands beside."""
+    """Checked on both engines, with and without symmetry. The trace includes the mapped abstract trace."""
     result = check(model, engine=engine, symmetry=symmetry, properties=[name_of(model)])
     (found,) = result.properties
     assert found.kind == "refinement"
@@ -93,7 +93,7 @@ def test_a_refinement_holds_or_has_a_shortest_counterexample(
 
 
 def assert_beside(model: Model[Any], states: list[Any], steps: Any) -> None:
-    """Each abstract step but the last is one of the abstract model, or changes nothing."""
+    """Assert that each mapped step but the last is a step of the abstract model or stutters."""
     declaration = declare(model)
     refinement = declaration.refinements[0]
     abstract = abstract_of(declaration, refinement)
@@ -110,8 +110,8 @@ def assert_beside(model: Model[Any], states: list[Any], steps: Any) -> None:
 
 
 @pytest.mark.parametrize(("model", "steps"), NAMED)
-def test_the_ir_says_the_same_of_any_two_states(model: Model[Any], steps: int | None) -> None:
-    """Not of steps alone: any two reachable states, and each as an initial one; before and after all passes."""
+def test_the_ir_agrees_with_cpython_on_any_pair_of_states(model: Model[Any], steps: int | None) -> None:
+    """Covers pairs that are not steps, and each state as an initial state, before and after optimisation."""
     declaration = declare(model)
     refinement = declaration.refinements[0]
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
@@ -143,7 +143,7 @@ def some_states(model: Model[Any], most: int) -> list[Any]:
 
 
 def test_refinements_are_chosen_by_name_like_other_properties() -> None:
-    """By default they are looked at; where another is named, they are not."""
+    """They are checked by default, and skipped if only other properties are selected."""
     assert "as_consensus" in [prop.name for prop in check(VotingWithoutSafety()).violated]
     result = check(VotingWithoutSafety(), properties=["one_value_per_ballot"])
     assert [prop.name for prop in result.properties] == ["one_value_per_ballot"]
@@ -153,7 +153,7 @@ def test_refinements_are_chosen_by_name_like_other_properties() -> None:
 
 
 def test_an_initial_state_without_counterpart_does_not_end_the_search() -> None:
-    """The other properties are judged as if it were not there; a budget of no time leaves them unknown."""
+    """The other properties are still checked. A zero timeout leaves the refinement unknown."""
     result = check(TableBeginsLate(), engine="python")
     assert result["as_party"].verdict.evidence is Evidence.VIOLATED
     assert result["deadlock_freedom"].holds
@@ -162,8 +162,7 @@ def test_an_initial_state_without_counterpart_does_not_end_the_search() -> None:
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_random_behaviours_refute_and_never_show_a_refinement(engine: Engine) -> None:
-    """What no behaviour refutes is sampled."""
+def test_simulation_can_refute_a_refinement_but_not_establish_it(engine: Engine) -> None:
     broken = simulate(TableServesStrangers(), engine=engine, behaviours=50, depth=20)
     assert broken["as_party"].verdict.evidence is Evidence.VIOLATED
     sound = simulate(Voting(), engine=engine, behaviours=20, depth=10)
@@ -179,7 +178,7 @@ def test_random_behaviours_refute_and_never_show_a_refinement(engine: Engine) ->
         ("beginning", TableBeginsLate()),
     ],
 )
-def test_a_violation_as_a_reader_sees_it(name: str, model: Model[Any], golden: Any) -> None:
-    """Which step has no counterpart, what it changes there, and which abstract step comes nearest."""
+def test_violation_reports_match_the_golden_files(name: str, model: Model[Any], golden: Any) -> None:
+    """A report shows the unmatched step, its effect on the abstract state, and the closest abstract step."""
     result = check(model, engine="python", properties=[name_of(model)])
     golden(f"refinement/{name}.txt", render(attrs.evolve(result, seconds=0.0)))

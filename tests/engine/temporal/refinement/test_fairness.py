@@ -1,4 +1,4 @@
-"""Fairness of the abstract model, seen through a mapping."""
+"""The abstract model's fairness, checked through a refinement mapping."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ class Unfair(TwoPhaseCommit):
 
 
 def finding(model: Model[Any]) -> TemporalOutcome:
-    """What the graph of the model says of the fairness of its refinement."""
+    """Check the abstract model's fairness on the state graph of the concrete model."""
     declaration = declare(model)
     refinement = declaration.refinements[0]
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
@@ -123,17 +123,15 @@ def finding(model: Model[Any]) -> TemporalOutcome:
     ],
     ids=lambda value: type(value).__name__,
 )
-def test_abstract_fairness_holds_of_every_fair_behaviour_or_a_lasso_says_why(
-    model: Model[Any], holds: bool
-) -> None:
-    """Exactly where the fairness of the model gives that of the abstract one."""
+def test_abstract_fairness_holds_or_has_a_counterexample_lasso(model: Model[Any], holds: bool) -> None:
+    """It holds exactly if the concrete model's fairness implies it."""
     found = finding(model)
     assert found.holds is holds
     assert bool(found.behaviour) is not holds
 
 
-def test_strong_fairness_is_more_than_weak() -> None:
-    """The lasso of the weakly fair switch goes round, where somebody comes and goes and nobody presses."""
+def test_weak_fairness_does_not_imply_strong_fairness() -> None:
+    """In the lasso, a person keeps arriving and leaving, and the switch is never pressed."""
     found = finding(SwitchWeak())
     assert found.loop is not None
     loop = found.behaviour[found.loop :]
@@ -141,8 +139,8 @@ def test_strong_fairness_is_more_than_weak() -> None:
     assert not any(move.state.lit for move in loop)
 
 
-def test_each_abstract_assumption_is_a_formula_with_its_title() -> None:
-    """A model that refines one without fairness has nothing to keep."""
+def test_each_abstract_assumption_becomes_a_titled_formula() -> None:
+    """An abstract model without fairness gives no formulas."""
     declaration = declare(Switch())
     mapping = Mapping(
         declaration, declaration.refinements[0], abstract_of(declaration, declaration.refinements[0])

@@ -1,4 +1,4 @@
-"""A refinement keeps the fairness of its abstract model, or a fair lasso shows that it does not."""
+"""A refinement either preserves the fairness of its abstract model or has a fair lasso as a counterexample."""
 
 from __future__ import annotations
 
@@ -168,14 +168,16 @@ def verdict(model: Model, engine: str, name: str) -> tuple[Evidence, Result]:
         (TwoPhaseCommit(rms=5), "as_transaction_commit", Evidence.EXHAUSTIVE),
     ],
 )
-def test_fairness_is_kept_or_not(model: Model, name: str, expected: Evidence, engine: str) -> None:
-    """Steps alone are those of the abstract model in every case; its fairness decides."""
+def test_the_verdict_depends_on_abstract_fairness(
+    model: Model, name: str, expected: Evidence, engine: str
+) -> None:
+    """In every case the steps refine the abstract model, so only fairness decides."""
     assert verdict(model, engine, name)[0] is expected
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_lasso_shows_what_is_not_kept(engine: str) -> None:
-    """The lasso stops where the abstract step stays enabled, with the abstract behaviour beside it."""
+def test_a_lasso_shows_the_violated_fairness(engine: str) -> None:
+    """The lasso stutters while the abstract step stays enabled, and includes the abstract trace."""
     found = verdict(HalfFairBattery(), engine, "as_light")[1]["as_light"]
     assert found.trace is not None
     assert found.trace.beside is not None
@@ -187,8 +189,8 @@ def test_a_lasso_shows_what_is_not_kept(engine: str) -> None:
     assert found.why[0] == "the fairness of Light is not kept"
 
 
-def test_symmetry_is_kept_where_abstract_fairness_names_nobody() -> None:
-    """Two-phase commit is checked by orbits, its refinement with it; a row of lamps is not."""
+def test_symmetry_is_kept_if_abstract_fairness_names_no_member() -> None:
+    """Two-phase commit keeps its symmetry, and a row of lamps loses it."""
     two_phase = check(TwoPhaseCommit(rms=3), engine="python", properties=["as_transaction_commit"])
     row = check(OneOfARow(), engine="python", properties=["as_row"])
     assert (two_phase.symmetry is not None, row.symmetry is None) == (True, True)
@@ -196,8 +198,8 @@ def test_symmetry_is_kept_where_abstract_fairness_names_nobody() -> None:
 
 @pytest.mark.parametrize("method", ["auto", "induction", "k-induction"])
 @pytest.mark.parametrize("model", [FairBattery(), Battery()], ids=repr)
-def test_a_proof_is_of_the_steps_and_leaves_fairness_unknown(model: Model, method: Method) -> None:
-    """Whether it is kept or not: Z3 is not asked, so the refinement as a whole is not proved."""
+def test_a_proof_covers_the_steps_and_leaves_fairness_unknown(model: Model, method: Method) -> None:
+    """Z3 does not check fairness, so the refinement as a whole is not proved, even if it holds."""
     found = prove(model, properties=["as_light"], method=method)
     assert {one.name: one.verdict.evidence for one in found.properties} == {
         "as_light.steps": Evidence.PROVED,
@@ -208,8 +210,7 @@ def test_a_proof_is_of_the_steps_and_leaves_fairness_unknown(model: Model, metho
     assert "`quorate check` decides that" in found["as_light.fairness"].evidence
 
 
-def test_whoever_asks_for_the_steps_alone_gets_them_proved() -> None:
-    """That is all that was asked, so the run is conclusive; and nothing claims more."""
+def test_selecting_only_the_steps_gives_a_conclusive_proof() -> None:
     found = prove(Battery(), properties=["as_light.steps"])
     assert [(one.name, one.verdict.evidence) for one in found.properties] == [
         ("as_light.steps", Evidence.PROVED)
@@ -218,14 +219,13 @@ def test_whoever_asks_for_the_steps_alone_gets_them_proved() -> None:
 
 
 def test_bounded_checking_leaves_fairness_unknown() -> None:
-    """Steps are looked at to a depth."""
     found = prove(FairBattery(), properties=["as_light"], method="bmc", depth=4)
     assert [one.verdict.evidence for one in found.properties] == [Evidence.BOUNDED, Evidence.UNKNOWN]
     assert found.exit_code == 3
 
 
-def test_a_proof_of_a_refinement_that_asks_for_no_fairness_has_no_parts() -> None:
-    """It is proved as a whole, under its own name; its steps may be asked for all the same."""
+def test_a_refinement_without_fairness_is_proved_as_a_whole() -> None:
+    """It is reported under its own name, but its `.steps` part can still be selected."""
     whole, part = (prove(Voting(), properties=[name]) for name in ("as_consensus", "as_consensus.steps"))
     for found, name in ((whole, "as_consensus"), (part, "as_consensus.steps")):
         named = {one.name: one.verdict.evidence for one in found.properties if one.kind == "refinement"}
@@ -244,8 +244,8 @@ class IdleWithoutLemmas(TwoPhaseCommit):
         return weakly_fair(self.rm_learns_commit)
 
 
-def test_the_search_of_a_proof_is_for_steps_alone() -> None:
-    """What is not inductive is searched for in the reachable states: a lasso would say nothing of steps."""
+def test_the_search_within_a_proof_checks_only_the_steps() -> None:
+    """If induction fails, the prover searches the reachable states. A lasso must not count against the steps."""
     found = prove(IdleWithoutLemmas(rms=2), properties=["as_transaction_commit"], method="induction")
     assert check(IdleWithoutLemmas(rms=2))["as_transaction_commit"].verdict.evidence is Evidence.VIOLATED
     named = {one.name: one.verdict.evidence for one in found.properties if one.kind == "refinement"}
@@ -258,38 +258,35 @@ def test_the_search_of_a_proof_is_for_steps_alone() -> None:
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("model", [FairBattery(), Battery()], ids=repr)
-def test_a_search_can_be_asked_for_the_steps_alone(model: Model, engine: str) -> None:
-    """It then says nothing of fairness, kept or not."""
+def test_a_search_can_check_only_the_steps(model: Model, engine: str) -> None:
+    """The result then does not mention fairness."""
     evidence, found = verdict(model, engine, "as_light.steps")
     assert (evidence, found.exit_code) == (Evidence.EXHAUSTIVE, 0)
     assert "fairness" not in found["as_light.steps"].evidence
 
 
-def test_the_whole_includes_its_steps() -> None:
-    """Both names together are the whole, once."""
+def test_selecting_a_refinement_and_its_steps_checks_it_once() -> None:
     found = check(FairBattery(), properties=["as_light", "as_light.steps"], engine="python")
     assert [one.name for one in found.properties] == ["as_light"]
 
 
 @pytest.mark.parametrize("run", [check, prove])
-def test_fairness_alone_cannot_be_asked_for(run: Callable[..., Result]) -> None:
-    """What it would mean without the steps is not said anywhere."""
+def test_fairness_cannot_be_selected_without_the_steps(run: Callable[..., Result]) -> None:
     with pytest.raises(CallError, match=r"`as_light\.fairness` cannot be checked on its own") as raised:
         run(FairBattery(), properties=["as_light.fairness"])
     assert "`as_light`" in (raised.value.problem.instead or "")
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_lasso_that_stops_at_once_begins_in_an_initial_state_of_the_abstract_model(engine: str) -> None:
-    """Its only state has a counterpart; what is missing comes after it."""
+def test_a_lasso_that_stutters_at_once_maps_to_an_abstract_initial_state(engine: str) -> None:
     found = verdict(HalfFairBattery(), engine, "as_light")[1]["as_light"]
     assert found.trace is not None
     assert found.trace.beside is not None
     assert found.trace.beside.counterparts == ("initial",)
 
 
-def test_compaction_leaves_fairness_out_and_says_so() -> None:
-    """Without a graph there is no word on fairness: what is judged has the name of its part."""
+def test_compaction_skips_fairness_with_a_note() -> None:
+    """There is no state graph, so only the `.steps` part is reported."""
     found = check(TwoPhaseCommit(rms=3), engine="native", compact_bits=48)
     assert found["as_transaction_commit.steps"].holds
     assert "as_transaction_commit" not in {prop.name for prop in found.properties}

@@ -1,4 +1,4 @@
-"""What reports say of abstract fairness: which assumption, of which model, and what the loop does."""
+"""Reports on abstract fairness name the assumption and its model, and describe the loop."""
 
 from __future__ import annotations
 
@@ -114,19 +114,19 @@ class SwitchThere(Switch):
 
 
 def found(model: Model[Any], name: str, engine: str = "python") -> Any:
-    """The whole result, and that of a refinement."""
+    """The whole result, and the result of the named refinement."""
     result = check(model, engine=engine, deadlock=False, properties=[name])  # type: ignore[arg-type]
     return result, result[name]
 
 
 def enabled_in(why: str) -> list[int]:
-    """The states that a reason names."""
+    """The state numbers that an explanation lists."""
     return [int(number) for number in why.partition("in state")[2].partition(" of")[0].lstrip("s").split(",")]
 
 
 @each_engine
 def test_the_reason_names_the_assumption_its_model_and_the_states_of_the_loop(engine: str) -> None:
-    """The abstract step is enabled where the lasso says, and taken nowhere in the loop."""
+    """The listed states are exactly those of the loop in which the abstract step is enabled."""
     _, prop = found(WeakLock(), "as_lock", engine)
     head, why = prop.why
     assert head == "the fairness of FairLock is not kept"
@@ -165,14 +165,14 @@ def test_the_reason_names_the_assumption_its_model_and_the_states_of_the_loop(en
 def test_the_reason_says_whether_the_behaviour_stops(
     model: Model[Any], name: str, why: str, engine: str
 ) -> None:
-    """None of the names that formulas have inside of us are in it."""
+    """The text contains no internal names of formulas."""
     _, prop = found(model, name, engine)
     assert prop.why[1:] == (f"{why}, taken never",)
 
 
 @each_engine
 def test_the_note_on_symmetry_names_the_refinement_and_the_assumption(engine: str) -> None:
-    """It is the abstract model's fairness that names clients."""
+    """Here it is the abstract model's fairness that distinguishes the clients."""
     result, _ = found(WeakAsAWhole(), "as_lock", engine)
     notes = [note for note in result.notes if note.startswith("no symmetry")]
     assert len(notes) == 1
@@ -208,10 +208,9 @@ class WeakAsAWhole(WeakLock):
     ids=lambda value: type(value).__name__,
 )
 @each_engine
-def test_abstract_fairness_that_asks_nothing_is_noted_in_words_of_the_spec(
+def test_vacuous_abstract_fairness_gets_a_note(
     model: Model[Any], name: str, asked: str, keeps: str, engine: str
 ) -> None:
-    """It is kept by want of anything to be fair to."""
     result, prop = found(model, name, engine)
     assert prop.holds
     assert [note for note in result.notes if "fair behaviour" in note] == [

@@ -1,4 +1,4 @@
-"""What a mapping gives, and what it can do wrong: the reference engine."""
+"""Refinement mappings in the reference engine, and the errors for invalid ones."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ def mapping_of(model: Model[Any]) -> Mapping:
     )
 
 
-def test_a_step_may_be_an_abstract_one_or_none() -> None:
-    """A step that changes what is mapped in another way is refused, also one of two abstract steps."""
+def test_a_step_must_map_to_one_abstract_step_or_stutter() -> None:
+    """Any other change is rejected, including two abstract steps at once."""
     mapping = mapping_of(TwoPhaseCommit(rms=2))
     (start,) = mapping.declaration.initial
     state = start.function(mapping.declaration.model)
@@ -80,8 +80,8 @@ def gives_a_string(self: Any, s: Booked) -> Hall:
         (gives_a_string, "refinement/wrong-type"),
     ],
 )
-def test_a_mapping_that_gives_no_abstract_state_is_a_mistake(function: Any, code: str) -> None:
-    """It is told with the state and the place, and is no violation."""
+def test_a_mapping_that_returns_no_abstract_state_is_a_spec_error(function: Any, code: str) -> None:
+    """The error shows the state and the source location, and does not count as a violation."""
     model = type("Wrong", (Table,), {"as_party": refines(Party)(function), "__module__": __name__})()
     with pytest.raises(SpecError) as raised:
         check(model, engine="python")
@@ -92,8 +92,8 @@ def test_a_mapping_that_gives_no_abstract_state_is_a_mistake(function: Any, code
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_a_mapping_beyond_the_abstract_bounds_is_a_mistake(engine: Any) -> None:
-    """Silence would compare nothing there; the message says which field and which constant."""
+def test_a_mapping_beyond_the_abstract_bounds_is_a_spec_error(engine: Any) -> None:
+    """Ignoring it would leave those states unchecked. The message names the field and the constant."""
     with pytest.raises(SpecError, match=r"puts 2 .* into `guests` of `Party`") as raised:
         check(TableOverflows(), engine=engine, deadlock=False)
     assert raised.value.problem.code == "refinement/outside-bounds"

@@ -1,4 +1,4 @@
-"""A mapping that fails in the state after a step is reported as a mapping, also where fairness asks for it."""
+"""A mapping that fails on a successor state is reported as a mapping error, even during a fairness check."""
 
 from __future__ import annotations
 
@@ -55,8 +55,8 @@ class Counting(Model[Count]):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_mapping_that_leaves_its_type_is_told_at_the_mapping(engine: Engine) -> None:
-    """Not as a predicate of ours that raised."""
+def test_a_mapping_that_exceeds_its_type_is_reported_at_the_mapping(engine: Engine) -> None:
+    """It must not be reported as an exception in an internal predicate."""
     with pytest.raises(SpecError) as raised:
         check(Counting(), engine=engine, deadlock=False)
     assert raised.value.problem.code == "refinement/outside-bounds"

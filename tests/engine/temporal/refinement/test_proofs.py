@@ -1,4 +1,4 @@
-"""Refinements proved: steps and initial states, with the invariant; and what is not proved."""
+"""Proofs of refinements, which cover initial states and steps and may use the spec's lemmas."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PROVED = [TwoPhaseCommit(rms=3), Voting(), Paxos(), Table(), TableInALargerHall(
 
 @pytest.mark.parametrize("model", PROVED, ids=lambda model: type(model).__name__)
 def test_a_refinement_is_proved_with_the_lemmas_of_the_spec(model: Model[Any]) -> None:
-    """For behaviours of any length: it is inductive together with them."""
+    """Together with the lemmas, the refinement is inductive."""
     result = prove(model, deadlock=False)
     found = next(prop for prop in result.properties if prop.kind == "refinement")
     assert found.verdict.evidence is Evidence.PROVED
@@ -30,8 +30,8 @@ def test_a_refinement_is_proved_with_the_lemmas_of_the_spec(model: Model[Any]) -
     assert len(actions) > 2
 
 
-def test_an_initial_state_without_counterpart_is_no_proof() -> None:
-    """All steps of it are steps of the abstract model, so only the initial condition refutes it."""
+def test_an_initial_state_without_counterpart_fails_the_proof() -> None:
+    """Every step refines the abstract model, so only the initial condition fails."""
     result = prove(TableBeginsLate(), properties=["as_party"])
     assert result["as_party"].verdict.evidence is Evidence.VIOLATED
     assert result["as_party"].kind == "refinement"
@@ -40,8 +40,8 @@ def test_an_initial_state_without_counterpart_is_no_proof() -> None:
 
 
 @pytest.mark.parametrize("method", ["auto", "induction", "k-induction", "bmc"])
-def test_no_method_proves_a_broken_one(method: Any) -> None:
-    """Bounded checking finds the behaviour too."""
+def test_no_method_proves_a_broken_refinement(method: Any) -> None:
+    """Bounded model checking finds the counterexample too."""
     result = prove(PaxosHalfIsEnough(), properties=["as_voting"], method=method, depth=5, find_lemmas=False)
     found = result["as_voting"]
     assert found.kind == "refinement"
@@ -51,8 +51,7 @@ def test_no_method_proves_a_broken_one(method: Any) -> None:
     assert any("no step of Voting" in line for line in found.why)
 
 
-def test_bounded_checking_looks_at_beginnings_too() -> None:
-    """It never says of a refinement that is refuted at once that no short behaviour violates it."""
+def test_bounded_checking_covers_initial_states() -> None:
     result = prove(TableBeginsLate(), properties=["as_party"], method="bmc", depth=2, deadlock=False)
     assert result["as_party"].verdict.evidence is Evidence.VIOLATED
     assert result["as_party"].trace is not None
@@ -60,13 +59,12 @@ def test_bounded_checking_looks_at_beginnings_too() -> None:
 
 
 def test_a_mapping_that_may_leave_the_bounds_is_not_proved() -> None:
-    """Where it does, it gives no abstract state."""
     with pytest.raises(Exception, match="puts 2"):
         prove(TableOverflows(), properties=["as_party"], method="auto", find_lemmas=False)
 
 
-def test_what_is_not_inductive_is_shown_with_what_it_is_mapped_to() -> None:
-    """Without the lemmas the steps of any state are no abstract ones; CPython agrees on the one shown."""
+def test_a_counterexample_to_induction_shows_its_abstract_states() -> None:
+    """Without the lemmas, the refinement is not inductive."""
 
     @attrs.frozen
     class Bare(Paxos):
@@ -79,15 +77,14 @@ def test_what_is_not_inductive_is_shown_with_what_it_is_mapped_to() -> None:
     assert failure.why[0].startswith("no step of Voting matches the change that step 1, phase2b(")
 
 
-def test_what_a_second_solver_is_given_contains_the_refinement(tmp_path: Path) -> None:
-    """Its initial condition and its steps are among the verification conditions."""
+def test_emitted_verification_conditions_include_the_refinement(tmp_path: Path) -> None:
     prove(Voting(), emit=str(tmp_path / "conditions"))
     texts = [file.read_text() for file in sorted((tmp_path / "conditions").rglob("*.smt2"))]
     assert sum("as_consensus" in text for text in texts) >= 3
 
 
-def test_deciding_early_is_no_transaction_commit() -> None:
-    """The proof's own search has the shortest behaviour."""
+def test_deciding_early_does_not_refine_transaction_commit() -> None:
+    """The prover's own search finds the shortest counterexample."""
     result = prove(TwoPhaseCommitDecidesEarly())
     found = result["as_transaction_commit.steps"]
     assert (found.verdict.evidence, result.exit_code) == (Evidence.VIOLATED, 1)
@@ -95,8 +92,8 @@ def test_deciding_early_is_no_transaction_commit() -> None:
     assert len(found.trace.steps) - 1 == 6
 
 
-def test_a_counterexample_to_induction_that_can_happen_has_its_own_abstract_steps_beside_it() -> None:
-    """Those of its two states, not of the whole behaviour that ends with them."""
+def test_a_reachable_counterexample_to_induction_maps_only_its_two_states() -> None:
+    """It must not show the abstract states of the whole trace that leads to it."""
     result = prove(TwoPhaseCommitDecidesEarly(), properties=["as_transaction_commit.steps"])
     (failure,) = [one for one in result.proof.failures if one.conjunct == "as_transaction_commit.steps"]
     assert failure.trace.beside is not None

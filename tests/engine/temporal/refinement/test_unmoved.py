@@ -1,4 +1,4 @@
-"""A refinement under which the abstract model never moves is named; one under which it does is not."""
+"""A refinement is reported as untested if every step maps to a stuttering step."""
 
 from __future__ import annotations
 
@@ -46,7 +46,6 @@ class CountsToo(Counts):
 
 
 def test_a_refinement_that_no_step_tests_is_named() -> None:
-    """Each step is one of the abstract model, or none; here each is none."""
     declaration = declare(CountsToo())
     steps = [one.predicate for one in mappings_of(declaration, abstracts_of(declaration))]
     states = [Count(0), Count(1), Count(2)]
