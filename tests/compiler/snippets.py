@@ -1,4 +1,4 @@
-"""Small functions in a small model, from source text: what the tests of the compiler have in common."""
+"""Shared helpers for the compiler's tests, which build a small model around a function given as source text."""
 
 from __future__ import annotations
 
@@ -174,7 +174,7 @@ TRIED = (
 
 
 def loaded(text: str, folder: Path, name: str = "tried_spec") -> ModuleType:
-    """A module of this text."""
+    """Write source text to a file and import it."""
     file = folder / f"{name}.py"
     file.write_text(text, encoding="utf-8")
     spec = importlib.util.spec_from_file_location(f"{name}_{abs(hash(text))}", file)
@@ -187,7 +187,7 @@ def loaded(text: str, folder: Path, name: str = "tried_spec") -> ModuleType:
 
 
 def declaration(function: str, folder: Path, more: str = "") -> Declaration:
-    """A model with one function `tried(self, s)`; `more` stands before the model."""
+    """Declare a model with one method, `tried(self, s)`. The source in `more` goes before the model."""
     prelude, model = PRELUDE.split("@frozen\nclass Tried", 1)
     text = prelude + textwrap.dedent(more) + "\n\n@frozen\nclass Tried" + model + TRIED
     text += textwrap.indent(textwrap.dedent(function).strip("\n"), "    ") + "\n"
@@ -202,12 +202,12 @@ def compiled(function: str, folder: Path, more: str = "") -> Program:
 
 
 def differences(function: str, folder: Path, states: int = 40, more: str = "") -> list[tuple[Any, Any, Any]]:
-    """Where CPython and the compiled function give different results: the state and both results."""
+    """The states in which CPython and the compiled function differ, each with both results."""
     return compared(declaration(function, folder, more), "Tried.tried", states)
 
 
 def compared(declared: Declaration, title: str, states: int) -> list[tuple[Any, Any, Any]]:
-    """Where CPython and a compiled method of a model differ, in random states."""
+    """The random states in which CPython and a compiled method differ, each with both results."""
     program = compile_model(declared)
     verify(program)
     run = Evaluator(program).function(next(f.name for f in program.functions if f.title == title))
@@ -221,7 +221,7 @@ def compared(declared: Declaration, title: str, states: int) -> list[tuple[Any, 
 
 
 def _result(function: Callable[..., Any], state: Any) -> Any:
-    """What a function gives, or that it gives nothing; the interpreter may only be stuck."""
+    """A function's result, or "stuck" if it raises. The interpreter may raise only `Stuck`."""
     try:
         return function(state)
     except Stuck:

@@ -1,4 +1,4 @@
-"""Every expression of the subset means what CPython makes of it, in random states."""
+"""Every expression form in the Python subset agrees with CPython in random states."""
 
 from __future__ import annotations
 
@@ -146,7 +146,7 @@ COLLECTIONS = {
 
 
 @pytest.mark.parametrize(("kind", "value"), [(k, v) for t in (SCALARS, COLLECTIONS) for k, v in t.items()])
-def test_expressions_mean_what_cpython_makes_of_them(kind: str, value: str, tmp_path: Path) -> None:
+def test_expressions_agree_with_cpython(kind: str, value: str, tmp_path: Path) -> None:
     """The compiled expression gives the same results, and is stuck where CPython raises."""
     function = f"def tried(self, s: State) -> {kind.strip()}:\n    return {value}"
     assert differences(function, tmp_path) == []

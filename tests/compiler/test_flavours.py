@@ -1,6 +1,7 @@
-"""Lists, ranges, views, iterators and dicts mean to the compiler what they mean to CPython, or are refused.
+"""Compiled lists, ranges, views, iterators and dicts behave as in CPython, or are refused.
 
-Every kind of collection is compared with every other, joined with it, and asked for what not all of them have.
+Every type of collection is compared with every other, combined with it, and used in operations that only some
+collections support.
 """
 
 from __future__ import annotations
@@ -51,7 +52,7 @@ MIXED = "x = {0} if s.flag else {1}\nreturn x == {1}"
 
 
 def answers(bodies: list[str], folder: Path) -> list[tuple[str, Any, Any]]:
-    """Where CPython and the compiler differ, each function by itself; what the compiler refuses is left out."""
+    """The cases in which CPython and compiled code differ. Functions that the compiler refuses are skipped."""
     text = PRELUDE + "    @always\n    def holds(self, s: State) -> bool:\n        return True\n"
     for place, body in enumerate(bodies):
         text += (
@@ -87,7 +88,7 @@ def _of_python(function: Any, model: Any, state: Any) -> Any:
 
 
 def _compiled(declared: Any, name: str) -> Any:
-    """A function of a declared model by itself, as the interpreter runs it."""
+    """Compile one function of a declared model on its own, and return a callable that interprets it."""
     from attrs import evolve
 
     from checker.compiler.compile_model import ModelCompiler
@@ -116,8 +117,8 @@ def _compiled(declared: Any, name: str) -> Any:
 
 @pytest.mark.filterwarnings("ignore::SyntaxWarning")
 @pytest.mark.parametrize("collection", COLLECTIONS)
-def test_a_collection_alone(collection: str, tmp_path: Path) -> None:
-    """Length, truth, places, classes; gone through twice, taken apart, matched."""
+def test_operations_on_one_collection(collection: str, tmp_path: Path) -> None:
+    """Covers length, truth, indexing, class tests, repeated iteration, unpacking and pattern matching."""
     bodies = ["return " + text.format(collection) for text in ALONE] + [
         text.format(collection) for text in LOCALS
     ]
@@ -126,8 +127,8 @@ def test_a_collection_alone(collection: str, tmp_path: Path) -> None:
 
 @pytest.mark.filterwarnings("ignore::SyntaxWarning")
 @pytest.mark.parametrize("collection", COLLECTIONS)
-def test_two_collections(collection: str, tmp_path: Path) -> None:
-    """Equality, membership, order and union; and a name that is the one here and the other there."""
+def test_operations_on_two_collections(collection: str, tmp_path: Path) -> None:
+    """Covers equality, membership, ordering, union, and a variable that may hold either collection."""
     bodies = ["return " + text.format(collection, other) for text, other in product(TOGETHER, COLLECTIONS)]
     bodies += [MIXED.format(collection, other) for other in COLLECTIONS]
     assert answers(bodies, tmp_path) == []
@@ -146,8 +147,8 @@ DICTS = {
 
 
 @pytest.mark.parametrize("body", DICTS.values(), ids=DICTS)
-def test_dicts_on_the_way_to_a_map(body: str, tmp_path: Path) -> None:
-    """A dict may have a name, and be spread, before a map takes its pairs."""
+def test_a_dict_can_be_converted_to_a_map(body: str, tmp_path: Path) -> None:
+    """The dict may first be assigned to a variable, or unpacked with `**`."""
     text = "def tried(self, s: State) -> Map[Node, int]:\n" + textwrap.indent(body, "    ")
     assert differences(text, tmp_path) == []
 
@@ -163,12 +164,14 @@ def test_dicts_on_the_way_to_a_map(body: str, tmp_path: Path) -> None:
         "s.n in {s.n: 1}",
     ],
 )
-def test_a_local_dict_means_what_cpython_makes_of_it(text: str, tmp_path: Path) -> None:
+def test_a_local_dict_agrees_with_cpython(text: str, tmp_path: Path) -> None:
     assert differences(f"def tried(self, s: State):\n    return {text}", tmp_path) == []
 
 
-def test_a_gap_in_the_compiler_is_told_as_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """CPython goes on where the compiler fails, so the failure is no crash."""
+def test_an_exception_in_the_compiler_is_reported_as_an_unsupported_construct(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The check can then fall back to CPython instead of crashing."""
     import ast
 
     from checker.compiler import compile_model

@@ -1,4 +1,4 @@
-"""Lambdas outside a model are functions like others, with what each of them saw around it."""
+"""Lambdas defined outside a model compile like other functions, each with its own captured variables."""
 
 from __future__ import annotations
 
@@ -20,6 +20,5 @@ five = [lambda x, k=k: x * k for k in (4, 5)][1]
 
 
 @pytest.mark.parametrize("result", ["short(s.n)", "10 * two(s.n) + three(s.n)", "five(s.n)"])
-def test_a_lambda_is_a_function(result: str, tmp_path: Path) -> None:
-    """CPython and the compiled function agree."""
+def test_a_lambda_agrees_with_cpython(result: str, tmp_path: Path) -> None:
     assert differences(f"def tried(self, s: State) -> int:\n    return {result}", tmp_path, more=MORE) == []

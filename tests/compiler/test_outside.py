@@ -1,4 +1,4 @@
-"""What is outside the subset gets a located error: the code, and the caret on the very expression."""
+"""Code outside the Python subset gets an error with a code, and a caret under the offending expression."""
 
 from __future__ import annotations
 
@@ -138,7 +138,7 @@ def caret(at: Location | None) -> str:
 
 
 def problem(function: str, folder: Path, more: str = "") -> tuple[str, str]:
-    """The code and the caret's text of the error for a function."""
+    """The code of the error for a function, and the source text under its caret."""
     declared = declaration(function, folder, more)
     linecache.checkcache()
     with pytest.raises(SpecError) as caught:
@@ -152,7 +152,6 @@ def problem(function: str, folder: Path, more: str = "") -> tuple[str, str]:
 
 @pytest.mark.parametrize(("text", "code", "where"), STATEMENTS.values(), ids=STATEMENTS)
 def test_statements_outside_the_subset(text: str, code: str, where: str, tmp_path: Path) -> None:
-    """Each has its code, and the caret on what is wrong."""
     lines = "\n    ".join(text.split("\n"))
     function = f"def tried(self, s: State) -> int:\n    {lines}"
     assert (f"subset/{code}", where) == problem(function, tmp_path)
@@ -160,7 +159,6 @@ def test_statements_outside_the_subset(text: str, code: str, where: str, tmp_pat
 
 @pytest.mark.parametrize(("text", "code", "where"), EXPRESSIONS.values(), ids=EXPRESSIONS)
 def test_expressions_outside_the_subset(text: str, code: str, where: str, tmp_path: Path) -> None:
-    """Each has its code, and the caret on what is wrong."""
     found = problem(f"def tried(self, s: State):\n    return {text}", tmp_path)
     assert (f"subset/{code}", where.strip("()")) == (found[0], found[1].strip("()"))
 
@@ -209,24 +207,24 @@ DEFINITIONS = {
 
 @pytest.mark.parametrize(("text", "more", "code", "where"), DEFINITIONS.values(), ids=DEFINITIONS)
 def test_definitions_outside_the_subset(text: str, more: str, code: str, where: str, tmp_path: Path) -> None:
-    """What is called must be a plain function or a plain record."""
+    """Only plain functions and plain records may be called."""
     assert (f"subset/{code}", where) == problem(text, tmp_path, more)
 
 
 def test_the_nearest_name_is_suggested(tmp_path: Path) -> None:
-    """A field that is misspelt is answered with the one that was meant."""
     declared = declaration("def tried(self, s: State) -> bool:\n    return s.phse is Phase.IDLE", tmp_path)
     with pytest.raises(SpecError) as caught:
         compile_model(declared)
     assert caught.value.problem.instead == "Did you mean `phase`?"
 
 
-def test_a_function_of_very_many_statements_is_told(tmp_path: Path) -> None:
-    """It is no crash."""
+def test_a_very_long_function_is_refused_without_a_crash(tmp_path: Path) -> None:
     lines = "    x = x + s.n\n" * 400
     text = f"def tried(self, s: State) -> int:\n    x = 0\n{lines}    return x\n"
     limit = sys.getrecursionlimit()
-    sys.setrecursionlimit(1000)  # Python's own: a test that has run mypy in this process has raised it
+    sys.setrecursionlimit(
+        1000
+    )  # Python's default, which a test that ran mypy in this process may have raised
     try:
         assert problem(text, tmp_path) == ("subset/too-long", "tried")
     finally:
@@ -243,7 +241,7 @@ def test_a_file_that_changed_since_it_was_imported_is_not_compiled(tmp_path: Pat
     assert caught.value.problem.code == "subset/no-source"
 
 
-def test_what_is_inside_compiles(tmp_path: Path) -> None:
-    """The model around the snippets is no reason for an error."""
+def test_code_inside_the_subset_compiles(tmp_path: Path) -> None:
+    """Control: the model around the snippets causes no error itself."""
     assert "Tried" in PRELUDE
     assert compiled("def tried(self, s: State) -> int:\n    return s.n", tmp_path).name == "Tried"

@@ -21,7 +21,7 @@ STATES = 40
 
 
 @pytest.mark.parametrize("seed", range(15))
-def test_generated_processes_mean_the_same_in_c(seed: int, tmp_path: Path) -> None:
+def test_generated_processes_agree_with_cpython_in_c(seed: int, tmp_path: Path) -> None:
     graph = state_graph(load(generate(seed), tmp_path).Program(), limit=STATES)  # widens the guessed types
     wrong, left_to_cpython = differences(graph.declaration, tmp_path, STATES, *FLAGS, anywhere=False)
     assert wrong == []

@@ -1,4 +1,4 @@
-"""Every example of docs/python-subset.md: what compiles means what CPython makes of it; the rest is told."""
+"""Each example in docs/python-subset.md either agrees with CPython or is refused with the documented error."""
 
 from __future__ import annotations
 
@@ -35,19 +35,17 @@ def model(block: str, folder: Path) -> object:
 
 
 @pytest.mark.parametrize("block", INSIDE, ids=name_of)
-def test_an_example_means_what_cpython_makes_of_it(block: str, tmp_path: Path) -> None:
-    """The compiled function gives the same results in random states."""
+def test_an_example_agrees_with_cpython(block: str, tmp_path: Path) -> None:
     assert compared(declare(model(block, tmp_path)), f"Shop.{name_of(block)}", 60) == []
 
 
 @pytest.mark.parametrize("block", OUTSIDE, ids=name_of)
-def test_an_example_of_what_is_outside_is_told(block: str, tmp_path: Path) -> None:
-    """The error has the code that the page says."""
+def test_an_unsupported_example_gives_the_documented_error_code(block: str, tmp_path: Path) -> None:
     with pytest.raises(SpecError) as caught:
         compile_model(declare(model(block, tmp_path)))
     assert block.splitlines()[0] == f"# outside: {caught.value.problem.code}"
 
 
-def test_the_page_has_examples_of_both() -> None:
-    """A page that cannot be read would test nothing."""
+def test_the_page_has_supported_and_unsupported_examples() -> None:
+    """If the page could not be parsed, the tests above would have no cases."""
     assert (len(INSIDE) > 10, len(OUTSIDE) > 5) == (True, True)

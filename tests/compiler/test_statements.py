@@ -1,4 +1,4 @@
-"""Every statement of the subset means what CPython makes of it, in random states."""
+"""Every statement form in the Python subset agrees with CPython in random states."""
 
 from __future__ import annotations
 
@@ -409,8 +409,8 @@ def tried(self, s: State) -> int:
 }
 
 
-def test_branches_one_after_the_other_cost_their_sum(tmp_path: Path) -> None:
-    """What follows each is compiled once, however many ways lead to it."""
+def test_consecutive_branches_compile_to_linear_size(tmp_path: Path) -> None:
+    """The code after a branch is compiled once, however many paths reach it."""
     branch = "    if s.n > {0}:\n        if s.m == {0}:\n            return x + {0}\n        x = x + s.n\n"
     lines = "".join(branch.format(number) for number in range(20))
     program = compiled(f"def tried(self, s: State) -> int:\n    x = 0\n{lines}    return x\n", tmp_path)
@@ -418,13 +418,13 @@ def test_branches_one_after_the_other_cost_their_sum(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("function", STATEMENTS.values(), ids=STATEMENTS)
-def test_statements_mean_what_cpython_makes_of_them(function: str, tmp_path: Path) -> None:
+def test_statements_agree_with_cpython(function: str, tmp_path: Path) -> None:
     """The compiled function gives the same results, and is stuck where CPython raises."""
     assert differences(function, tmp_path) == []
 
 
 def test_a_choice_from_a_set_of_several_is_left_to_cpython(tmp_path: Path) -> None:
-    """Where one member is possible it is taken; where several are, the compiled function is stuck."""
+    """The compiled function returns the only member of a singleton, and is stuck on a larger set."""
     function = "def tried(self, s: State) -> Node:\n    return next(iter(s.nodes))"
     found = differences(function, tmp_path)
     assert {len(state.nodes) for state, _, _ in found} == {2}

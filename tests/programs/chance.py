@@ -1,4 +1,4 @@
-"""Where a generator's choices come from: Hypothesis, which can shrink them, or a plain seed."""
+"""The source of a generator's choices: either Hypothesis, which can shrink them, or a plain seed."""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""Random models with a temporal property whose predicates look at what is around them.
+"""Random models with a temporal property whose predicates are closures.
 
-The same random test is asked in two ways: by lambdas that close over a parameter, over the variables of loops
-and over those of enclosing functions, and by a plain method that is given all of them.  What the property
-asks, in its order, are the values of `asked_about`.
+The same random condition is written in two ways. Lambdas capture a parameter, loop variables and variables of
+enclosing functions, while the plain method `meant` takes all of them as arguments. `asked_about` lists the values
+that each predicate should capture, in order.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ PROPERTY = """
 
 
 def closure_source(chance: Chance) -> str:
-    """The source of such a model."""
+    """The source of a random model with such a property."""
     maker = ModelMaker(chance)
     source = maker.source().replace(HEADER, HEADER.replace("\n\nclass Node", f"{MORE}\n\nclass Node", 1))
     with maker.knowing({"s": maker.state, "n": NODE, "c": COLOR, "i": INT}):
@@ -48,6 +48,6 @@ def closure_source(chance: Chance) -> str:
 
 
 def asked_about(model: Model[Any], node: Any) -> list[tuple[Any, ...]]:
-    """What each predicate of the property is about, given its parameter: the last arguments of `meant`."""
+    """The values that each predicate should capture for a given parameter, as the last arguments of `meant`."""
     colors = type(model).meant.__globals__["Color"]  # type: ignore[attr-defined]
     return [(node, color, number) for color, number in product(colors, range(2))] * 2

@@ -1,4 +1,4 @@
-"""Random expressions that are collections, by what makes them of others."""
+"""Generates random collection expressions, organised by the operation that builds them."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""Random expressions of the language, as source text.
+"""Generates random expressions of the spec language as source text.
 
-`ordered` says whether what is generated is evaluated in an order that Python fixes.  Inside a quantifier
-over a set it is not, so nothing is generated there that may raise: which engine meets it would differ.
+`ordered` is true if Python fixes the order in which the generated code is evaluated. That is not so inside a
+quantifier over a set, so nothing that may raise is generated there: the engines could disagree on whether it is
+reached.
 """
 
 from __future__ import annotations
@@ -272,7 +273,7 @@ class Expressions:
             operator = self.chance.of(["is", "is not", operator])
         return f"({path} {operator} {self.make(kind, 0)})"
 
-    # -- what ranges over collections --
+    # -- iteration over collections --
 
     def ranging(self, kind: Kind, depth: int, *, repeated: bool = False) -> str:
         """A generator expression: an element, one or two domains, and a condition at times.

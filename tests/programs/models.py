@@ -1,11 +1,11 @@
-"""Random models as Python source: types, helpers, actions and predicates, and how to load them.
+"""Generates random models as Python source, with types, helpers, actions and predicates.
 
     source = model_source(Chance.seeded(7))
     model = load(source, folder)
 
-Every model has the constant `limit`, a sort `Node` of two, an Enum `Color`, records `Ping` and `Pong`, and
-a state with a few random fields.  The source is a spec like any other: engines are compared on it, and
-what Python raises the others must not answer.
+Every model has a constant `limit`, a sort `Node` with two members, an Enum `Color`, records `Ping` and `Pong`, and
+a state with a few random fields. The source is an ordinary spec, on which the engines are compared. Where Python
+raises, no other engine may return a value.
 """
 
 from __future__ import annotations
@@ -247,7 +247,7 @@ def model_sources(draw: st.DrawFn) -> str:
 
 
 def load(source: str, folder: Path) -> Model[Any]:
-    """The model of a source, imported from a file of its own."""
+    """Write the source to its own file, import it, and return its model."""
     name = hashlib.sha256(source.encode()).hexdigest()[:16]
     path = folder / f"generated_{name}.py"
     path.write_text(source, encoding="utf-8")

@@ -1,7 +1,7 @@
-"""What a spec does in a state, by CPython and by the interpreter, in a form that can be compared.
+"""Evaluates a spec in one state with CPython and with the IR interpreter, in a form that can be compared.
 
-For every action the outcome of every choice of its parameters: the successor, None, or that it raises;
-and the answer of every predicate, or that it raises.
+For each action and each choice of arguments, the outcome is a successor, None, or an exception. For each predicate,
+it is a value or an exception.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Outcomes = dict[Any, Any]
 
 
 def _attempt(function: Callable[..., Any], *arguments: Any) -> Any:
-    """A result, or that there is none."""
+    """The result of a call, or RAISES."""
     try:
         return function(*arguments)
     except Exception:  # whatever a spec raises
@@ -42,7 +42,7 @@ def _stepwise(available: Any, apply: Any, names: Iterable[str], state: Any) -> O
 
 
 def by_cpython(declaration: Declaration, states: tuple[Any, ...]) -> Outcomes:
-    """What CPython makes of a state (and of the step to another one)."""
+    """Evaluate all actions and predicates with CPython, on a state and on the step to a second state."""
     system, model = ReferenceSystem(declaration), declaration.model
     found = _stepwise(system.available, system.apply, system.action_names, states[0])
     for part in _predicates(declaration):
@@ -52,7 +52,7 @@ def by_cpython(declaration: Declaration, states: tuple[Any, ...]) -> Outcomes:
 
 
 def by_interpreter(system: InterpretedSystem, declaration: Declaration, states: tuple[Any, ...]) -> Outcomes:
-    """What the interpreter makes of it; whatever it raises but `Stuck` is a fault of ours."""
+    """Like `by_cpython`, but with the interpreter. Any exception other than `Stuck` is a bug."""
     found = _stepwise(
         _only_stuck(system.available), _only_stuck(system.apply), system.action_names, states[0]
     )
@@ -84,7 +84,7 @@ def _only_stuck(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def reachable(declaration: Declaration, most: int) -> list[Any]:
-    """Some states that a search reaches first, as far as nothing raises."""
+    """The first reachable states, ignoring successors after a spec error."""
     system = ReferenceSystem(declaration)
     seen: dict[Any, None] = {}
     waiting: list[Any] = _as_far(system.initial())
@@ -98,7 +98,7 @@ def reachable(declaration: Declaration, most: int) -> list[Any]:
 
 
 def _as_far(items: Iterator[Any]) -> list[Any]:
-    """The items up to where a spec raises."""
+    """The items that an iterator yields before it raises a SpecError."""
     found = []
     try:
         for item in items:
@@ -109,6 +109,6 @@ def _as_far(items: Iterator[Any]) -> list[Any]:
 
 
 def sampled(declaration: Declaration, number: int, seed: int = 0) -> list[Any]:
-    """Random states within their types, whether anything reaches them or not."""
+    """Random well-typed states, which need not be reachable."""
     random = Random(seed)
     return [random_value(declaration.state, random) for _ in range(number)]

@@ -1,4 +1,4 @@
-"""Lambdas of generated formulas ask about what was around them, to CPython and to the compiler."""
+"""Lambdas in generated formulas capture the right values, both in CPython and in the compiler."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def predicates(formula: Any) -> Iterator[Any]:
 
 
 def compared(seed: int, folder: Path) -> bool:
-    """Whether the compiler reads the model; fails where a predicate does not ask what is meant."""
+    """Assert that each predicate matches `meant`. Return False if the compiler refuses the model."""
     model: Any = load(closure_source(Chance.seeded(seed)), folder)
     declaration = declare(model)
     letters = Letters(declaration)
@@ -58,7 +58,7 @@ def compared(seed: int, folder: Path) -> bool:
 
 
 @pytest.mark.parametrize("block", range(2))
-def test_lambdas_ask_about_what_was_around_them(block: int, tmp_path: Path) -> None:
-    """Parameters, variables of loops, and those of enclosing functions."""
+def test_lambdas_capture_the_right_values(block: int, tmp_path: Path) -> None:
+    """Covers parameters, loop variables and variables of enclosing functions."""
     read = [compared(seed, tmp_path) for seed in range(8 * block, 8 * block + 8)]
     assert read.count(False) <= 2

@@ -1,7 +1,7 @@
-"""CPython and the interpreter give the same answer in every state, before and after each pass.
+"""The IR interpreter agrees with CPython in every state, before and after each pass.
 
-On every correct spec of the library and some broken variants, in states that a search reaches first and in
-random ones: all transitions with their arguments, all predicates, and where there is no answer.
+The test covers every correct library spec and some broken variants, in the first reachable states and in random
+states. It compares all transitions with their arguments, all predicates, and which calls raise.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ INSTANCES = [
 
 
 def marked(instance: tuple[str, dict[str, Any]]) -> Any:
-    """An instance as the parameter of a test."""
+    """Wrap a spec instance as a test parameter with a readable id."""
     spec, constants = instance
     name = " ".join([spec, *map(str, constants.items())])
     return pytest.param(instance, id=name)
@@ -77,7 +77,7 @@ def declared(spec: str, constants: dict[str, Any]) -> Declaration:
 
 
 def stages(program: Program) -> Iterator[tuple[str, Program]]:
-    """The program as it was compiled, and after each pass; all of them keep the rules."""
+    """Yield the program as compiled and after each pass, verifying each version."""
     verify(program)
     yield "compiled", program
     for one in PASSES:
@@ -103,7 +103,7 @@ def keep_one_value_per_key(image: Image) -> Image:
 
 
 def states_of(declaration: Declaration, number: int) -> list[tuple[Any, Any]]:
-    """Pairs of states to ask about: reached ones and random ones."""
+    """Pairs of reachable and random states on which to compare."""
     samples = sampled(declaration, number)
     if isinstance(declaration.model, QuorumReplicas | ZabStore):
         samples = [evolve(state, nodes=state.nodes.map(keep_one_copy_per_key)) for state in samples]
@@ -115,8 +115,8 @@ def states_of(declaration: Declaration, number: int) -> list[tuple[Any, Any]]:
 
 @pytest.mark.parametrize("instance", [marked(instance) for instance in INSTANCES])
 @restart_if_outgrown  # a state here may need a wider type than the declaration has guessed
-def test_specs_mean_the_same_to_cpython_and_to_the_interpreter(instance: tuple[str, dict[str, Any]]) -> None:
-    """State by state: every outcome of every action, every predicate; the initial states; after every pass."""
+def test_the_interpreter_agrees_with_cpython_on_library_specs(instance: tuple[str, dict[str, Any]]) -> None:
+    """Compares initial states, action outcomes and predicates after every pass."""
     declaration = declared(*instance)
     pairs = states_of(declaration, 12)
     expected = [by_cpython(declaration, pair) for pair in pairs]
@@ -131,10 +131,10 @@ def test_specs_mean_the_same_to_cpython_and_to_the_interpreter(instance: tuple[s
     ("two-phase-commit", {"rms": 2}), ("consensus", {}), ("voting", {"acceptors": 2}),
     ("paxos", {"acceptors": 2, "values": 1}),
 ])  # fmt: skip
-def test_a_search_on_the_interpreter_is_the_one_on_the_reference_engine(
+def test_a_search_on_the_interpreter_matches_the_reference_engine(
     instance: tuple[str, dict[str, Any]],
 ) -> None:
-    """The same states, counts and depth, with guards that skip choices in the last program."""
+    """States, counts and depth match at every stage, including the last, where guards skip choices."""
     declaration = declared(*instance)
     expected = ExhaustiveSearch(ReferenceSystem(declaration), Checks(), Meter(Budget()))
     counts = expected.run()
@@ -155,6 +155,5 @@ PRINTED = ["consensus", "voting", "paxos", "two-phase-commit", "two-phase-commit
 
 
 @pytest.mark.parametrize("spec", PRINTED)
-def test_the_ir_of_the_specs(spec: str, golden: Golden) -> None:
-    """What the front end makes of a spec, as a text."""
+def test_the_ir_of_library_specs_matches_the_golden_files(spec: str, golden: Golden) -> None:
     golden(f"ir/{spec}.txt", format_program(compile_model(declared(spec, {}))))

@@ -1,7 +1,7 @@
-"""Generated programs mean the same to CPython and to the interpreter, before and after each pass.
+"""The IR interpreter agrees with CPython on random programs, before and after each pass.
 
-They cover the whole language: see tests/programs.  Where CPython raises, the interpreter is stuck, and the
-other way round.
+The programs come from tests/programs and cover the whole language. The interpreter must be stuck exactly where
+CPython raises.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from tests.programs.oracles import by_cpython, by_interpreter, reachable, sample
 
 
 def agree(source: str, folder: Path, states: int) -> bool:
-    """Compare what both make of a generated model, in reached and in random states.
+    """Compare the interpreter with CPython on a random model, in reachable and random states.
 
-    False where the front end refuses the model: at times one is drawn that contradicts itself, such as the
-    field of a value that is known to be None.
+    Return False if the front end rejects the model. The generator sometimes produces an ill-typed one, for example
+    with a field access on a value that is known to be None.
     """
     declaration = declare(load(source, folder))
     try:
@@ -51,16 +51,14 @@ def agree(source: str, folder: Path, states: int) -> bool:
 
 
 @pytest.mark.parametrize("block", range(4))
-def test_programs_from_seeds_mean_the_same(block: int, tmp_path: Path) -> None:
-    """A few dozen programs, the same in every run."""
+def test_seeded_programs_agree_with_cpython(block: int, tmp_path: Path) -> None:
     compared = [
         agree(model_source(Chance.seeded(seed)), tmp_path, 4) for seed in range(10 * block, 10 * block + 10)
     ]
     assert compared.count(False) <= 1
 
 
-def test_generated_programs_have_every_class_of_node(tmp_path: Path) -> None:
-    """What is never generated is never compared."""
+def test_generated_programs_cover_every_node_class(tmp_path: Path) -> None:
     found: set[type[object]] = set()
     for seed in range(200):
         if found == set(NODES):
@@ -84,12 +82,12 @@ def test_generated_programs_have_every_class_of_node(tmp_path: Path) -> None:
         HealthCheck.data_too_large,
     ],
 )
-def test_programs_that_hypothesis_draws_mean_the_same(tmp_path: Path, source: str) -> None:
-    """Many programs; a difference is shrunk to a small one."""
+def test_programs_drawn_by_hypothesis_agree_with_cpython(tmp_path: Path, source: str) -> None:
+    """Hypothesis shrinks any disagreement to a small program."""
     assume(agree(source, tmp_path, 8))
 
 
-def test_many_programs_from_seeds_mean_the_same(tmp_path: Path) -> None:
-    """Larger ones than Hypothesis likes to draw."""
+def test_many_seeded_programs_agree_with_cpython(tmp_path: Path) -> None:
+    """These are larger than the programs that Hypothesis tends to draw."""
     compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 6) for seed in range(1000, 1000 + 100)]
     assert compared.count(False) <= 5

@@ -1,4 +1,4 @@
-"""What each node means, written out: the value, or that there is none."""
+"""The semantics of each IR node by example: its value, or that it is stuck."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ ODD = nodes.Equal(nodes.Arithmetic("%", name("x"), number(2), type=INT), number(
 
 
 def loop(until: Expr | None = None) -> Expr:
-    """Adds up what is in the sequence."""
+    """A fold that sums the sequence."""
     body = nodes.MakeTuple((nodes.Arithmetic("+", name("a"), name("x"), type=INT),), type=TupleType((INT,)))
     return nodes.Fold(("a",), (number(0),), "x", THE_SEQ, until, body, type=TupleType((INT,)))
 
@@ -184,15 +184,13 @@ CASES: list[tuple[Expr, Any]] = [
 ]  # fmt: skip
 
 
-def test_every_class_of_node_has_a_meaning() -> None:
-    """A new node cannot be forgotten, neither in the interpreter nor here."""
+def test_every_node_class_has_a_handler_and_a_test_case() -> None:
     assert set(HANDLERS) == set(NODES)
     assert {type(node) for node, _ in CASES} == set(NODES) - {nodes.Call}
 
 
 @pytest.mark.parametrize("case", CASES, ids=[f"{i}-{type(n).__name__}" for i, (n, _) in enumerate(CASES)])
-def test_a_node_means_what_is_written_here(case: tuple[Expr, Any]) -> None:
-    """Its value in an environment, or that it is stuck."""
+def test_a_node_evaluates_to_the_expected_value(case: tuple[Expr, Any]) -> None:
     node, expected = case
     machine = Evaluator(PROGRAM)
     if expected is STUCK:
@@ -204,7 +202,7 @@ def test_a_node_means_what_is_written_here(case: tuple[Expr, Any]) -> None:
 
 
 def test_a_function_is_applied_to_the_values_of_its_arguments() -> None:
-    """Its parameters, and nothing of the caller, are known in it."""
+    """The callee sees its parameters, and none of the caller's variables."""
     machine = Evaluator(PROGRAM)
     state = machine.compile(PROGRAM.initial[0].body)({})
     call = nodes.Call("may_commit", (Local("s", type=PROGRAM.state),), type=BOOL)
@@ -212,8 +210,7 @@ def test_a_function_is_applied_to_the_values_of_its_arguments() -> None:
     assert machine.value(call, {"s": evolve(state, heard=frozenset({RM(1), RM(2)}))}) is True
 
 
-def test_being_stuck_says_where() -> None:
-    """The place in the source comes with the reason."""
+def test_stuck_reports_the_source_location_and_reason() -> None:
     place = Location("spec.py", 7, 3)
     with pytest.raises(Stuck) as caught:
         Evaluator(PROGRAM).value(nodes.Index(THE_SEQ, number(9), type=INT, at=place), ENVIRONMENT)

@@ -1,4 +1,4 @@
-"""Letters in the IR: the interpreter gives the bits of CPython, and the verifier knows what letters may do."""
+"""Temporal letters (atoms and step marks) in the IR: how they are interpreted, printed and verified."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def program_of(model: Any, choose: Choose) -> tuple[Letters, Program]:
 @pytest.mark.parametrize("model", [Lamps(), Counters()], ids=lambda m: type(m).__name__)
 @pytest.mark.parametrize("choose", [members, around], ids=lambda c: c.__name__)
 def test_the_interpreter_gives_the_letters_of_cpython(model: Any, choose: Choose) -> None:
-    """Of every state and step near the start, before and after all passes."""
+    """Compares the states and steps near the initial states, before and after all passes."""
     letters, program = program_of(model, choose)
     system = ReferenceSystem(letters.declaration)
     for stage in (program, optimise(program), reorder_choices(optimise(program))):
@@ -52,7 +52,7 @@ def test_the_interpreter_gives_the_letters_of_cpython(model: Any, choose: Choose
 
 
 def test_letters_are_printed() -> None:
-    """With the members that they name, and the conditions apart."""
+    """The text shows the members that a letter names, with its conditions on separate lines."""
     _, program = program_of(Counters(), around)
     text = format_program(program)
     assert "atom atom_0(s: State)" in text
@@ -60,8 +60,8 @@ def test_letters_are_printed() -> None:
     assert "mark 4 of add(s: State, node: Node, by: 0..2, after: State)\n  by == 1\n  where " in text
 
 
-def test_members_stand_in_letters_alone() -> None:
-    """The same condition as a property is refused."""
+def test_only_letters_may_name_sort_members() -> None:
+    """The verifier rejects the same condition in a property."""
     _, program = program_of(Lamps(), members)
     verify(program)
     moved = [evolve(atom, kind="always") for atom in program.atoms]
@@ -81,8 +81,8 @@ def test_members_stand_in_letters_alone() -> None:
     ],
     ids=["fixed", "where", "action", "mark", "choices", "after"],
 )
-def test_a_marking_that_breaks_a_rule_is_refused(changes: dict[str, Any], message: str) -> None:
-    """Types, names, and what it belongs to."""
+def test_an_invalid_marking_is_refused(changes: dict[str, Any], message: str) -> None:
+    """The verifier checks its types, its names and the action that it belongs to."""
     _, program = program_of(Lamps(), lambda model, letters: letters.mark(taken(model.add)) and None)
     marking = evolve(program.markings[0], **changes)
     with pytest.raises(InternalError, match=message):

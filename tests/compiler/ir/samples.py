@@ -1,4 +1,4 @@
-"""A small program of the IR, built by hand: two-phase commit cut down, and what expressions need."""
+"""A small handwritten IR program (a cut-down two-phase commit), and building blocks for test expressions."""
 
 from __future__ import annotations
 

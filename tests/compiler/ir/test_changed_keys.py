@@ -1,4 +1,4 @@
-"""Quantifiers that try only the key at which two maps differ: the same answers, and no error is lost."""
+"""`filter_changed_keys` narrows a quantifier to the keys at which two maps differ, preserving values and errors."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def asking(question: Expr) -> Program:
     return evolve(PROGRAM, functions=(*PROGRAM.functions, function))
 
 
-def test_the_answers_stay() -> None:
-    """For all pairs of maps: equal ones, and those that differ at one key or at both."""
+def test_the_pass_preserves_the_result() -> None:
+    """Checked for all pairs of maps: equal ones, and those that differ at one key or at both."""
     program = asking(Quantifier("any", (EACH,), LEADS, type=BOOL))
     narrowed = filter_changed_keys(program)
     verify(narrowed)
@@ -55,7 +55,7 @@ def test_the_answers_stay() -> None:
     assert sum(answers[0]) == 7
 
 
-def test_no_variable_of_the_spec_is_hidden() -> None:
+def test_the_pass_shadows_no_variable_of_the_spec() -> None:
     guard = Local("same_map_1", type=BOOL)
     guarded = Quantifier("any", (EACH,), And((guard, LEADS), type=BOOL), type=BOOL)
     program = asking(Let(guard.name, Literal(False, type=BOOL), guarded, type=BOOL))
@@ -73,5 +73,5 @@ def test_no_variable_of_the_spec_is_hidden() -> None:
     ],
     ids=["all keys", "an error at another key", "a map of the quantifier"],
 )
-def test_other_quantifiers_stay(question: Expr) -> None:
+def test_other_quantifiers_are_unchanged(question: Expr) -> None:
     assert filter_changed_keys(asking(question)) == asking(question)

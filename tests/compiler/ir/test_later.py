@@ -1,4 +1,4 @@
-"""Choices that wait for domains: which may, and where guards are asked then."""
+"""Which choices may be reordered after a choice with a domain, and where guards are then evaluated."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def ready(name: str) -> Expr:
 
 
 def reordered(test: Expr, *choices: Choice) -> tuple[str, list[str]]:
-    """The names of the choices of an action after the pass, and what is printed under its head."""
+    """The order of an action's choices after the pass, and the printed lines of its body."""
     body = If(test, NOTHING, some(S), type=RESULT)
     before = hoist_guards(evolve(PROGRAM, actions=(evolve(PREPARES, choices=choices, body=body),)))
     verify(before)
@@ -36,8 +36,8 @@ def reordered(test: Expr, *choices: Choice) -> tuple[str, list[str]]:
     return names, [line.strip() for line in format_definition(action).splitlines()[1:]]
 
 
-def test_a_choice_waits_that_is_only_asked_about_with_the_others() -> None:
-    """The condition on the domain's choice alone becomes a guard in front of the one that waits."""
+def test_a_choice_moves_later_if_it_is_only_tested_together_with_others() -> None:
+    """The condition on `q` alone becomes a guard that runs before `v` is chosen."""
     both = Equal(Local("q", type=RMS), Local("v", type=RMS), type=BOOL)
     assert reordered(Or((ready("q"), both), type=BOOL), Choice("v", RMS), Choice("q", RMS, HEARD)) == (
         "qv",
@@ -52,7 +52,7 @@ def test_a_choice_that_a_domain_uses_stays() -> None:
     assert reordered(ready("q"), Choice("v", RMS), domain)[0] == "vq"
 
 
-def test_a_choice_that_a_guard_decides_stays() -> None:
+def test_a_choice_with_its_own_guard_stays() -> None:
     """Such a guard saves evaluating the domain."""
     assert reordered(ready("v"), Choice("v", RMS), Choice("q", RMS, HEARD)) == (
         "vq",
@@ -60,8 +60,8 @@ def test_a_choice_that_a_guard_decides_stays() -> None:
     )
 
 
-def test_a_guard_stays_behind_the_domains_that_it_did_not_pass() -> None:
-    """A domain that may be stuck is still evaluated before a condition may refuse."""
+def test_a_guard_does_not_move_before_a_domain_that_may_be_stuck() -> None:
+    """The domain must still be evaluated before the condition can disable the action."""
     stuck = If(nodes.Stuck("boom", type=BOOL), HEARD, HEARD, type=HEARD.type)
     choices = Choice("v", RMS), Choice("a", RMS, stuck), Choice("b", RMS, HEARD)
     decided = nodes.Is(of("decision"), NoneType(), type=BOOL)

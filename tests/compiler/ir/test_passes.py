@@ -1,4 +1,4 @@
-"""What each pass changes, and above all what it leaves alone."""
+"""What each optimisation pass changes, and especially what it must leave unchanged."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ STUCK_SET = nodes.If(STUCK, HEARD, HEARD, type=HEARD.type)
 
 
 def through(one: Any, body: Expr) -> str:
-    """The text of a predicate's body after a pass, which keeps the rules."""
+    """The printed body of a predicate after a pass. The program is verified before and after."""
     before = evolve(PROGRAM, properties=(Predicate("asked", "always", ("s",), body),))
     verify(before)
     after = one(before)
@@ -76,8 +76,7 @@ def through(one: Any, body: Expr) -> str:
     return " ".join(format_expression(after.properties[0].body).split())
 
 
-def test_every_pass_keeps_the_rules() -> None:
-    """The program after each of them is verified."""
+def test_every_pass_produces_valid_ir() -> None:
     program = PROGRAM
     for one in PASSES:
         program = one(program)
@@ -133,14 +132,14 @@ FOLDED: list[tuple[Expr, str]] = [
 
 
 @pytest.mark.parametrize("case", FOLDED, ids=[text for _, text in FOLDED])
-def test_folding_computes_what_is_known_and_loses_no_error(case: tuple[Expr, str]) -> None:
-    """What is left out could not have been stuck."""
+def test_constant_folding_preserves_errors(case: tuple[Expr, str]) -> None:
+    """An expression is dropped only if it cannot be stuck."""
     body, expected = case
     assert through(fold_constants, body) == expected
 
 
-def test_a_constant_that_holds_an_identity_stays_a_constant() -> None:
-    """No literal may name one."""
+def test_a_constant_that_holds_a_sort_member_is_not_folded() -> None:
+    """A literal may not name a sort member."""
     constant = nodes.Constant("leader", type=RMS)
     body = Quantifier("any", (For("r", HEARD),), same(rm("r"), constant), type=BOOL)
     program = evolve(PROGRAM, constants=(*PROGRAM.constants, ("leader", RMS, samples.RM(1))),
@@ -176,7 +175,7 @@ SPLIT: list[tuple[Expr, str]] = [
 
 @pytest.mark.parametrize("case", SPLIT, ids=[str(i) for i in range(len(SPLIT))])
 def test_conditions_move_out_of_inner_loops_unless_something_may_be_stuck(case: tuple[Expr, str]) -> None:
-    """Neither a domain that raises is skipped nor a condition asked that Python would not ask."""
+    """The pass neither skips a domain that raises nor evaluates a condition that Python would not."""
     body, expected = case
     assert through(split_conditions, body) == expected
 
@@ -185,7 +184,7 @@ def test_conditions_move_out_of_inner_loops_unless_something_may_be_stuck(case: 
 
 
 def hoisted(test: Expr, domain: Expr | None = None, kind: Any = RMS) -> str:
-    """An action of two choices that refuses where a condition holds."""
+    """Run `hoist_guards` on an action with two choices that is disabled if `test` holds, and print its body."""
     body = If(test, NOTHING, some(S), type=RESULT)
     action = evolve(PREPARES, choices=(Choice("a", RMS), Choice("b", kind, domain)), body=body)
     before = evolve(PROGRAM, actions=(action,))
@@ -198,8 +197,8 @@ def hoisted(test: Expr, domain: Expr | None = None, kind: Any = RMS) -> str:
 UNDECIDED = nodes.Is(of("decision"), NoneType(), type=BOOL)
 
 
-def test_a_condition_is_asked_as_soon_as_its_choices_are_fixed() -> None:
-    """One about the state before all, one about the first choice after it, the rest stays."""
+def test_a_condition_is_evaluated_as_soon_as_its_choices_are_made() -> None:
+    """A condition on the state comes first, one on the first choice follows that choice, and the rest stay."""
     assert hoisted(Or((negated(UNDECIDED), ready("b"), ready("a")), type=BOOL)) == (
         "  guard knowing state: s.decision is None\n"
         "  guard knowing a: s.phase[a] != PREPARED\n"
@@ -207,8 +206,8 @@ def test_a_condition_is_asked_as_soon_as_its_choices_are_fixed() -> None:
     )
 
 
-def test_a_condition_that_may_be_stuck_stays_and_so_do_those_behind_it() -> None:
-    """Python would raise where a guard would have answered."""
+def test_a_condition_that_may_be_stuck_is_not_hoisted_and_nor_are_later_ones() -> None:
+    """Otherwise a guard would return where Python raises."""
     assert hoisted(Or((STUCK, ready("a")), type=BOOL)) == (
         '  if stuck("boom") or s.phase[a] == PREPARED then None else s'
     )
@@ -221,7 +220,7 @@ def test_no_condition_moves_in_front_of_a_domain_that_may_be_stuck() -> None:
 
 
 def test_no_condition_moves_in_front_of_a_domain_that_may_leave_bounds() -> None:
-    """A domain that holds what its parameter may not take is an error, enabled or not."""
+    """A domain with a value outside its parameter's type is an error, even if the action is disabled."""
     digits = Literal(frozenset({1}), type=SetType(INT))
     assert hoisted(ready("a"), digits, INT).startswith("  guard")
     assert not hoisted(ready("a"), digits, IntType(0, 3)).startswith("  guard")
@@ -232,8 +231,7 @@ def test_no_condition_moves_in_front_of_a_domain_that_may_leave_bounds() -> None
 # -- drop_unused ----------------------------------------------------------------------------------
 
 
-def test_functions_that_nothing_calls_are_left_out() -> None:
-    """Those that are called, from wherever, stay."""
+def test_unreachable_functions_are_dropped() -> None:
     inner = Function("inner", (), TRUE, "inner")
     outer = Function("outer", (), nodes.Call("inner", (), type=BOOL), "outer")
     lost = Function("lost", (), nodes.Call("outer", (), type=BOOL), "lost")
@@ -243,7 +241,6 @@ def test_functions_that_nothing_calls_are_left_out() -> None:
 
 
 def test_a_function_that_only_a_guard_or_a_domain_calls_stays() -> None:
-    """They are expressions of the program like any other."""
     call = nodes.Call("asked", (), type=BOOL)
     asked = Function("asked", (), TRUE, "asked")
     domain = Choice("r", RMS, If(call, HEARD, HEARD, type=HEARD.type))
@@ -266,8 +263,8 @@ def facts(program: Program = PROGRAM) -> Analysis:
     return Analysis(program)
 
 
-def test_an_integer_key_is_harmless_only_within_the_type_of_the_keys() -> None:
-    """A choice is, a computed integer is not, nor is a field of a record that was just made."""
+def test_a_lookup_is_safe_only_if_the_key_is_known_to_be_in_range() -> None:
+    """A choice is known to be in range, but a computed integer is not."""
     known = frozenset({"d", "wide"})
     assert not facts().may_be_stuck(at(Local("d", type=DIGIT)), known)
     assert facts().may_be_stuck(at(Local("d", type=DIGIT)), frozenset())
@@ -277,8 +274,8 @@ def test_an_integer_key_is_harmless_only_within_the_type_of_the_keys() -> None:
     assert facts().may_be_stuck(at(Literal(4, type=DIGIT)), known)
 
 
-def test_what_ranges_over_every_value_of_a_type_is_within_it() -> None:
-    """And so is what ranges over a collection that is within its type."""
+def test_a_variable_that_ranges_over_a_type_is_within_its_bounds() -> None:
+    """So is a variable that ranges over a collection known to be within its bounds."""
     d = Local("d", type=DIGIT)
     body = same(at(d), number(0))
     every = Quantifier("all", (For("d", Every(type=SetType(DIGIT))),), body, type=BOOL)
@@ -302,8 +299,8 @@ READY = same(nodes.As(DECISION, type=PHASE), samples.READY)
     If(UNDECIDED, TRUE, READY, type=BOOL),
     Quantifier("any", (For("r", HEARD), Where(DECIDED)), READY, type=BOOL),
 ])  # fmt: skip
-def test_an_option_is_safe_where_a_condition_has_told_which_it_is(safe: Expr) -> None:
-    """By what held, or by what did not."""
+def test_a_union_cast_is_safe_after_a_type_test(safe: Expr) -> None:
+    """The test narrows the value both where it holds and where it fails."""
     assert not facts().may_be_stuck(safe, frozenset())
 
 
@@ -316,13 +313,13 @@ def test_an_option_is_safe_where_a_condition_has_told_which_it_is(safe: Expr) ->
     both(Or((DECIDED, UNDECIDED), type=BOOL), READY),
     Quantifier("any", (Where(READY), Where(DECIDED)), TRUE, type=BOOL),
 ])  # fmt: skip
-def test_an_option_is_not_safe_where_nothing_or_the_wrong_thing_was_asked(unsafe: Expr) -> None:
-    """Before the condition, on its other side, or after one that tells something else."""
+def test_a_union_cast_is_unsafe_without_the_right_type_test(unsafe: Expr) -> None:
+    """The cast may come before the test, on its other branch, or after an unrelated test."""
     assert facts().may_be_stuck(unsafe, frozenset())
 
 
 def test_a_condition_does_not_move_in_front_of_the_one_that_makes_it_safe() -> None:
-    """It may leave the inner loop, but not the condition that has told the option."""
+    """It may leave the inner loop, but must stay behind the type test that narrows its operand."""
     body = Quantifier("any", (For("a", HEARD), Where(DECIDED), B, Where(READY)), ready("b"), type=BOOL)
     assert through(split_conditions, body) == (
         "any where s.decision is Phase, where s.decision as Phase == PREPARED, a in s.heard, b in s.heard: "
@@ -330,8 +327,8 @@ def test_a_condition_does_not_move_in_front_of_the_one_that_makes_it_safe() -> N
     )
 
 
-def test_sizes_that_are_counted_are_never_negative() -> None:
-    """So the subsets of such a size are never stuck; those of a difference may be."""
+def test_lengths_are_known_to_be_non_negative() -> None:
+    """So `Subsets` of a size computed from a length cannot be stuck, unless a subtraction is involved."""
 
     def subsets(size: Expr) -> Expr:
         every = Every(type=SetType(RMS))
@@ -342,8 +339,7 @@ def test_sizes_that_are_counted_are_never_negative() -> None:
     assert facts().may_be_stuck(subsets(arithmetic("-", half, number(1))), frozenset())
 
 
-def test_a_call_is_stuck_if_its_body_may_be_with_what_it_is_given() -> None:
-    """The same function is harmless for one argument and not for another."""
+def test_whether_a_call_may_be_stuck_depends_on_its_arguments() -> None:
     body = same(nodes.Get(Fill(), Local("k", type=DIGIT), type=INT), number(0))
     program = evolve(PROGRAM, functions=(Function("look", (Variable("k", DIGIT),), body, "look"),))
 
@@ -378,7 +374,7 @@ CONTAINED: list[tuple[Any, Any, bool]] = [
 
 
 @pytest.mark.parametrize("case", CONTAINED, ids=[f"{b} in {a}" for a, b, _ in CONTAINED])
-def test_a_type_contains_another_only_with_its_bounds(case: tuple[Any, Any, bool]) -> None:
-    """Unlike `fits`, which looks at shapes alone."""
+def test_type_contains_takes_bounds_into_account(case: tuple[Any, Any, bool]) -> None:
+    """Unlike `fits`, it does not compare shapes alone."""
     target, source, expected = case
     assert type_contains(target, source) is expected

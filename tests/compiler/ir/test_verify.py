@@ -1,4 +1,4 @@
-"""The verifier accepts a program that keeps the rules, and refuses each way of breaking one."""
+"""The IR verifier accepts a valid program, and rejects each type of invalid one."""
 
 from __future__ import annotations
 
@@ -55,22 +55,21 @@ NUMBERS = SeqType(INT, None)
 
 
 def test_every_class_of_node_has_a_rule() -> None:
-    """A new node cannot be forgotten."""
     assert set(RULES) == set(NODES)
 
 
-def test_a_program_that_keeps_the_rules_is_accepted() -> None:
-    """The program that the other tests break is right as it stands."""
+def test_a_valid_program_is_accepted() -> None:
+    """The other tests break this same program."""
     verify(PROGRAM)
 
 
 def holding(body: Expr) -> Any:
-    """The program with one more predicate, whose body this is."""
+    """The sample program with one property, which has the given body."""
     return evolve(PROGRAM, properties=(Predicate("asked", "always", ("s",), body),))
 
 
 def about(value: Expr) -> Expr:
-    """A truth value that contains a value."""
+    """A boolean expression that contains `value`."""
     return Equal(value, value, type=BOOL)
 
 
@@ -100,8 +99,8 @@ ACCEPTED = {
 
 
 @pytest.mark.parametrize("name", ACCEPTED)
-def test_what_fits_is_accepted(name: str) -> None:
-    """Each form with the names it binds."""
+def test_well_typed_expressions_are_accepted(name: str) -> None:
+    """Covers each form, with the names that it binds."""
     verify(holding(ACCEPTED[name]))
 
 
@@ -162,8 +161,8 @@ REFUSED: dict[str, tuple[Expr, str]] = {
 
 
 @pytest.mark.parametrize("name", REFUSED)
-def test_what_breaks_a_rule_is_refused(name: str) -> None:
-    """Each rule is asked for, and the message names what is wrong."""
+def test_invalid_expressions_are_refused(name: str) -> None:
+    """Each rule has a case, and the message names the problem."""
     expression, message = REFUSED[name]
     with pytest.raises(InternalError, match=re.escape(message)):
         verify(holding(expression))
@@ -183,8 +182,7 @@ def action(**changes: Any) -> Any:
     return evolve(PROGRAM, actions=(evolve(samples.PREPARES, **changes), *PROGRAM.actions[1:]))
 
 
-def test_guards_know_only_the_choices_before_them() -> None:
-    """A guard that is asked before a choice cannot use it."""
+def test_a_guard_can_use_only_earlier_choices() -> None:
     guard = about(local("rm", RMS))
     verify(action(guards=((1, guard), (0, about(of("heard"))))))
     with pytest.raises(InternalError, match="`rm` is not known here"):
@@ -220,8 +218,8 @@ WRONG_PROGRAMS: dict[str, tuple[Any, str]] = {
 
 
 @pytest.mark.parametrize("name", WRONG_PROGRAMS)
-def test_a_program_with_a_wrong_part_is_refused(name: str) -> None:
-    """Names, choices, results and calls of the parts of a program."""
+def test_an_invalid_definition_is_refused(name: str) -> None:
+    """Covers the names, choices, results and calls of definitions."""
     program, message = WRONG_PROGRAMS[name]
     with pytest.raises(InternalError, match=re.escape(message)):
         verify(program)

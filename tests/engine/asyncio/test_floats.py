@@ -1,4 +1,4 @@
-"""The state may hold floats. Values that are equal, yet can be told apart, are never merged."""
+"""The state may hold floats. Values that are equal but distinguishable are never merged."""
 
 import pytest
 

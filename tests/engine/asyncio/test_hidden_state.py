@@ -150,7 +150,7 @@ def test_the_clock_follows_timers_and_can_pause(now, tmp_path):
         ("await asyncio.sleep(elapsed)", {"outcomes-sampled"}),
     ],
 )
-def test_a_reading_counts_only_if_something_depends_on_it(use, limits, tmp_path):
+def test_a_clock_reading_counts_only_if_something_depends_on_it(use, limits, tmp_path):
     result = run(
         tmp_path, f"start = time.monotonic()\nawait s.db.get()\nelapsed = time.monotonic() - start\n{use}"
     )
@@ -184,7 +184,7 @@ def test_hidden_nondeterminism_is_an_error(tmp_path):
         run(tmp_path, "await step()\ns.log.append(next(HIDDEN.numbers))", top=top)
 
 
-def test_nothing_stays_replaced(tmp_path):
+def test_all_patches_are_undone_after_a_check(tmp_path):
     before = time.time, random.random, datetime.datetime
     module = build(tmp_path, "s.log.append(now())", top="from time import time as now")
     check(module.Spec(), engine="asyncio")

@@ -64,7 +64,7 @@ class Store(Service):
         ("s.store.add()\nuntil(lambda: s.store.get() == 2)", True),
     ],
 )
-def test_others_run_at_a_plain_method(body, holds, tmp_path):
+def test_other_processes_can_run_at_a_call_of_a_plain_service_method(body, holds, tmp_path):
     goal = at_end("s.store.value + len(s.store.items) == 2")
     result = run_blocking(tmp_path, body, STORE, fields="store: Store", nodes=2, members=goal)
     assert (result.holds, violated(result)) == (holds, [] if holds else ["goal"])
@@ -121,7 +121,7 @@ def test_a_set_keeps_its_order_in_one_process(define, tmp_path):
     assert run(tmp_path, body, define=define).holds
 
 
-def test_a_module_that_only_a_name_leads_to_has_its_orders_too(tmp_path, monkeypatch):
+def test_set_orders_are_explored_in_a_module_found_only_by_name(tmp_path, monkeypatch):
     (tmp_path / "far_views.py").write_text("def first():\n    return next(iter({'a', 'b'}))\n")
     monkeypatch.syspath_prepend(tmp_path)
     body = "s.log.append(sys.modules['far_views'].first())"

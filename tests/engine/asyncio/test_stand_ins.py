@@ -85,7 +85,7 @@ def test_a_cache_starts_every_run_as_the_import_has_left_it(decorator, tmp_path)
         ("1_800_000_000.5", "T == 1_800_000_000.5"),
     ],
 )
-def test_a_reading_of_an_import_is_on_the_clock_of_the_run(stored, test, tmp_path):
+def test_a_clock_reading_at_import_time_uses_the_simulated_clock(stored, test, tmp_path):
     assert run(tmp_path, f"assert {test}", top=f"import datetime, time\nT = {stored}").holds
 
 
@@ -203,7 +203,7 @@ def test_a_dead_local_delays_a_finaliser(tmp_path):
     assert violated(run(tmp_path, body, top=top)) == ["no_process_fails"]
 
 
-def test_a_timeout_that_passes_for_want_of_work_hides_no_deadlock(tmp_path):
+def test_a_timeout_that_expires_while_idle_hides_no_deadlock(tmp_path):
     body = """
     while True:
         with suppress(TimeoutError):

@@ -1,4 +1,4 @@
-"""The trace of real coroutines tells what each task does, at the lines of the package that it has called."""
+"""The trace of real coroutines shows what each task does, with the source lines of the packages that it calls."""
 
 import json
 import sys

@@ -1,4 +1,4 @@
-"""The unbounded search calls node classes directly, and audits only the calls that may have told nodes apart."""
+"""The unbounded search calls node classes directly, and audits only the calls that may have distinguished nodes."""
 
 import pytest
 from quorate import SpecError, check
@@ -101,12 +101,12 @@ def audit(model):
         "self.favourite = self.me if f'{self.me}' == 'n1' else None",
     ],
 )
-def test_a_call_that_tells_nodes_apart_is_audited(tmp_path, choice):
+def test_a_call_that_distinguishes_nodes_is_audited(tmp_path, choice):
     with pytest.raises(Asymmetric, match="timeout"):
         audit(define(tmp_path, choice))
 
 
-def test_a_history_that_tells_nodes_apart_is_audited(tmp_path):
+def test_a_history_that_distinguishes_nodes_is_audited(tmp_path):
     with pytest.raises(Asymmetric, match="remember"):
         audit(
             define(
@@ -148,7 +148,7 @@ def test_every_field_that_the_history_reads_keeps_its_value(tmp_path, condition)
     assert check(model, unbounded_network=True, deadlock=False).refuted == ("nobody_is_chosen",)
 
 
-def test_a_timer_that_tells_nodes_apart_is_audited(tmp_path):
+def test_a_timer_that_distinguishes_nodes_is_audited(tmp_path):
     with pytest.raises(Asymmetric):
         audit(define(tmp_path, may_fire="first(w.nodes[node].heard) == first(w.nodes)"))
 

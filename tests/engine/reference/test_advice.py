@@ -1,4 +1,4 @@
-"""What a spec that raises an exception is told to write instead."""
+"""The fix that an error suggests when a spec raises an exception."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ ACTION = "@action\ndef errs(self, s: State, a: Client, b: Client) -> State | Non
 
 
 def told(folder: Path, text: str) -> str:
-    """The remedy in the error that a check ends with."""
+    """The suggested fix in the error that a check raises."""
     made = declared(folder, text)
     with pytest.raises(SpecError) as raised:
         check(made.model, deadlock=False)
@@ -51,12 +51,11 @@ def told(folder: Path, text: str) -> str:
     ],
 )
 def test_the_remedy_fits_the_line(tmp_path: Path, line: str, instead: str) -> None:
-    """One line of an action each."""
+    """Each case is one line of an action."""
     assert told(tmp_path, counter(ACTION + line)).startswith(instead)
 
 
-def test_a_property_without_return_is_told_so(tmp_path: Path) -> None:
-    """As one that returns on only some paths."""
+def test_a_property_that_does_not_return_on_every_path_gets_advice(tmp_path: Path) -> None:
     text = counter("@always\ndef low(self, s: State) -> bool:\n    if s.x > 9:\n        return False")
     assert told(tmp_path, text).startswith("Return the condition, on every path through the function")
 
@@ -94,8 +93,6 @@ class Made(Model[Lock]):
         ("Lock(Phase.IDLE)", "`IDLE` has a type and no value in `Phase`: write IDLE = ... there."),
     ],
 )
-def test_a_part_of_a_class_without_its_type_or_value_is_named(
-    tmp_path: Path, start: str, instead: str
-) -> None:
-    """Where the spec first uses it."""
+def test_a_class_attribute_without_a_type_or_value_is_named(tmp_path: Path, start: str, instead: str) -> None:
+    """The error points at its first use in the spec."""
     assert told(tmp_path, COUNTER + FIELD.format(start=start)).startswith(instead)

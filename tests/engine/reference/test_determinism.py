@@ -1,4 +1,4 @@
-"""What a spec must not do, found while it runs: each a located error that names the culprit."""
+"""Spec errors that are detected at run time name the offending function and its source location."""
 
 from __future__ import annotations
 
@@ -269,14 +269,14 @@ class TooMuchAtStart(Sound):
 
 
 def fails(model: Model[Any]) -> SpecError:
-    """The error of a check."""
+    """The SpecError that checking a model raises."""
     with pytest.raises(SpecError) as raised:
         check(model)
     return raised.value
 
 
-def test_the_sound_model_is_sound() -> None:
-    """What the others override is not wrong in itself."""
+def test_the_base_model_passes() -> None:
+    """Control: the faulty models override parts of this one."""
     assert check(Sound()).holds
 
 
@@ -308,7 +308,7 @@ def test_the_sound_model_is_sound() -> None:
     ],
     ids=lambda value: type(value).__name__ if isinstance(value, Model) else None,
 )
-def test_what_a_spec_does_wrong_is_named_and_located(model: Model[Any], code: str, names: str) -> None:
+def test_a_spec_error_is_named_and_located(model: Model[Any], code: str, names: str) -> None:
     """The error has its code, names the action or predicate, and points into this file."""
     problem = fails(model).problem
     assert problem.code == code
@@ -327,16 +327,16 @@ def lines_of(cls: str) -> range:
     return range(first, first + 12)
 
 
-def test_the_place_of_a_raise_is_the_expression() -> None:
-    """Line and columns of what raised, not of the function."""
+def test_an_exception_is_located_at_the_expression() -> None:
+    """The line and columns are those of the expression that raised, not of the function."""
     at = fails(Raises()).problem.at
     assert at is not None
     line = Path(__file__).read_text().splitlines()[at.line - 1]
     assert line[at.column - 1 : (at.end or 0) - 1] == "(1, 2)[s.n]"
 
 
-def test_a_late_change_of_mind_is_found_in_samples() -> None:
-    """An action that goes wrong only after thousands of runs is still repeated now and then."""
+def test_late_nondeterminism_is_found_by_sampling() -> None:
+    """Calls are still repeated occasionally, so an action that misbehaves after thousands of calls is caught."""
     global late
     late = 0
     assert fails(Late()).problem.code == "action/nondeterministic"

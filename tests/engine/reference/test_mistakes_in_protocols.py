@@ -1,4 +1,4 @@
-"""Mistakes in declarations and node protocols are located errors or notes, never silence."""
+"""Mistakes in declarations and node protocols give an error with a location, or a note."""
 
 from __future__ import annotations
 
@@ -131,7 +131,7 @@ def code_of(model: Model[Any]) -> str:
 
 @pytest.mark.parametrize("model", [NoEffects(), NoSend()])
 def test_a_handler_that_returns_no_step_is_located(model: Model[Any]) -> None:
-    """The place is the handler in the user's file, not the environment."""
+    """The location is the handler in the user's file, not the environment model."""
     with pytest.raises(SpecError) as raised:
         check(model, deadlock=False)
     problem = raised.value.problem
@@ -148,7 +148,7 @@ def test_a_handler_that_returns_no_step_is_located(model: Model[Any]) -> None:
         (BootsWrong(), "boot", "def boot(self, me: Node) -> Any:"),
     ],
 )
-def test_a_value_of_a_wrong_type_is_located_where_a_handler_gives_it(
+def test_a_value_of_the_wrong_type_is_located_at_the_handler_that_returns_it(
     model: Model[Any], handler: str, line: str
 ) -> None:
     """The environment only passes it on."""
@@ -169,8 +169,8 @@ def test_a_value_of_a_wrong_type_is_located_where_a_handler_gives_it(
         (NeverBootsEither(), "MisspeltBoot", "Rename `bot` to `boot`"),
     ],
 )
-def test_a_protocol_without_boot_is_told_so(model: Model[Any], protocol: str, instead: str) -> None:
-    """The place is the class that says what a node does, not the cluster of it."""
+def test_a_protocol_without_boot_is_reported(model: Model[Any], protocol: str, instead: str) -> None:
+    """The location is the protocol class, not the cluster class."""
     with pytest.raises(SpecError) as raised:
         declare(model)
     problem = raised.value.problem
@@ -288,13 +288,13 @@ class MisplacedBound(Model[Misplaced]):
         (MisplacedBound(), "bound/misplaced"),
     ],
 )
-def test_a_mistake_has_a_code_and_a_place(model: Model[Any], code: str) -> None:
-    """Each of these once passed in silence."""
+def test_a_mistake_has_a_code_and_a_location(model: Model[Any], code: str) -> None:
+    """Each of these once went unreported."""
     assert code_of(model) == code
 
 
-def test_a_choice_of_another_kind_is_not_compiled() -> None:
-    """Whether a parameter's type fits the collection is known before anything runs."""
+def test_a_domain_of_the_wrong_type_is_not_compiled() -> None:
+    """The compiler checks statically that a parameter's type matches its domain."""
     with pytest.raises(SpecError) as raised:
         compile_model(declare(OfAnotherKind()))
     assert raised.value.problem.code == "subset/type"
@@ -320,7 +320,7 @@ class Narrowed(Model[Narrow]):
 
 
 def test_two_bounds_are_both_kept() -> None:
-    """A narrower bound on an alias narrows it."""
+    """A second bound on a type alias narrows it."""
     result = check(Narrowed(), deadlock=False)
     assert result.states.distinct == 3
     assert [bound.bound for bound in result.bounds_reached] == ["n: 0..2"]
@@ -341,19 +341,18 @@ class Explodes(Base):
 
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
 def test_a_budget_ends_an_action_in_the_middle(search: Any) -> None:
-    """2^40 witnesses do not keep a search from stopping when its time is over."""
+    """The timeout stops the search even inside an action with 2^40 choices of arguments."""
     result = check(Explodes(), search=search, timeout_s=0.3)
     assert result.exit_code == 3
     assert "time budget" in str(result.stopped)
 
 
-def test_a_budget_ends_a_walk_in_the_middle() -> None:
-    """Also a single walk without end."""
+def test_a_budget_ends_a_random_behaviour_in_the_middle() -> None:
     result = simulate(Base(), behaviours=1, depth=10**9, timeout_s=0.3)
     assert "time budget" in str(result.stopped)
 
 
-def test_the_budget_of_states_is_kept_to_the_state() -> None:
-    """Also in the middle of an expansion."""
+def test_the_state_budget_is_exact() -> None:
+    """The search stops even in the middle of expanding a state."""
     result = check(TwoPhaseCommit(rms=40), max_states=5)
     assert (result.states.distinct, result.exit_code) == (5, 3)

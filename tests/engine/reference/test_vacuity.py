@@ -1,4 +1,4 @@
-"""A property whose conclusion no reachable state comes to is named; one that is tested anywhere is not."""
+"""An implication is reported as vacuous if its conclusion is evaluated in no reachable state."""
 
 from __future__ import annotations
 
@@ -78,12 +78,12 @@ STATES = [Door(0), Door(1), Door(2)]
 
 
 def told(*names: str, states: list[Door] = STATES) -> tuple[str, ...]:
-    """What is remarked of some properties."""
+    """The vacuity notes for the named properties."""
     return untested_properties(ReferenceSystem(declare(Doors())), names, states)
 
 
-def test_a_conclusion_that_is_never_asked_is_named() -> None:
-    """In each of the forms in which an implication is written."""
+def test_a_conclusion_that_is_never_evaluated_is_named() -> None:
+    """Covers each way of writing an implication."""
     for name in ("implied", "for_all", "chosen", "passed"):
         assert told(name) == (
             f"`s.open == 9` is not evaluated in any reachable state, so nothing tests `{name}`.",
@@ -96,12 +96,11 @@ def test_a_conclusion_that_is_never_asked_is_named() -> None:
     )
 
 
-def test_what_is_tested_anywhere_is_not_named() -> None:
-    """One state, or one part, is enough; and where there is no implication nothing is said."""
+def test_a_property_that_is_tested_anywhere_is_not_named() -> None:
+    """One state or one conjunct is enough. A property without an implication is never reported."""
     assert told("tested", "tested_in_part", "plain", "tested_step") == ()
     assert told("tested", states=STATES[:2]) != ()
 
 
-def test_only_properties_that_were_asked_are_looked_at() -> None:
-    """Others were not looked at by the search either."""
+def test_only_selected_properties_are_inspected() -> None:
     assert told() == ()

@@ -1,4 +1,4 @@
-"""An error in a state that is not the first says how one gets there, whichever engine met it."""
+"""An error in a non-initial state lists the steps to that state, on every engine."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Climbs(Model[Height]):
 
 
 def notes(engine: Any = "python", **constants: int) -> tuple[str, ...]:
-    """What the error says beside the rest."""
+    """The notes attached to the error."""
     with pytest.raises(SpecError) as raised:
         check(Climbs(**constants), engine=engine)
     assert raised.value.problem.notes[-1] in str(raised.value)
@@ -52,26 +52,25 @@ def notes(engine: Any = "python", **constants: int) -> tuple[str, ...]:
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("where", ["action_at", "property_at"])
 def test_the_steps_are_listed(engine: str, where: str) -> None:
-    """For an action and for a property."""
+    """Checked for an error in an action and for one in a property."""
     state, way = notes(engine, **{where: 2})
     assert state.endswith("in the state Height(n=2).")
     assert way == "Steps to this state:\n1. up()\n2. up()"
 
 
 def test_an_initial_state_needs_no_steps() -> None:
-    """Which is said."""
     assert notes(action_at=0)[-1] == "This is an initial state."
 
 
-def test_of_a_long_way_the_end_is_shown() -> None:
-    """With the number of steps that are left out."""
+def test_only_the_end_of_a_long_path_is_shown() -> None:
+    """The note says how many steps are omitted."""
     lines = notes(action_at=45)[-1].splitlines()
     assert lines[1:3] == ["(the first 5 steps are omitted)", "6. up()"]
     assert lines[-1] == "45. up()"
 
 
-def test_code_that_was_not_ready_in_time_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Or nobody knows why the quick engine was not used."""
+def test_a_timeout_during_compilation_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise the user would not know why the native engine was not used."""
 
     def late(*_: Any, **__: Any) -> NoReturn:
         raise OutOfBudget("the time budget of 6 s ran out")

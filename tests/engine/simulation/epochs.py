@@ -1,4 +1,4 @@
-"""An election of epochs as a newcomer would write it, and one-line mistakes in it."""
+"""An epoch-based election as a newcomer would write it, and variants with one-line bugs."""
 
 from dataclasses import dataclass
 from typing import Annotated

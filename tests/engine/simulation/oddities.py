@@ -1,4 +1,4 @@
-"""Clusters whose unusual shape could hide a bug from the simulator, or make it report one that is none."""
+"""Clusters whose unusual shape could hide a bug from the simulator, or cause a false alarm."""
 
 from dataclasses import dataclass
 from enum import Enum

@@ -96,7 +96,7 @@ def test_a_correct_protocol_passes_on_up_to_five_nodes(cls):
         (epochs.NeverEnds, WarningCode.GOAL_NOT_CHECKED, "`serves` was not checked"),
     ],
 )
-def test_what_is_no_counterexample_is_still_reported(cls, code, text):
+def test_a_finding_without_a_counterexample_is_still_reported(cls, code, text):
     result = check(cls(), larger_bounds=True)
     assert result.exit_code == 0
     assert any(note.code is code and text in note for note in result.notes)

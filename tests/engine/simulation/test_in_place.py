@@ -1,4 +1,4 @@
-"""Node classes run in place: which deep mistakes that finds, and that it follows every part of a model."""
+"""In-place simulation of node classes finds deep bugs, and respects every part of a model."""
 
 from dataclasses import dataclass
 from random import Random
@@ -255,7 +255,7 @@ class Steps(Counters):
 
 @pytest.fixture
 def suspicions(monkeypatch):
-    """Take runs only in place, and list the findings that are handed over to be repeated."""
+    """Simulate only in place, and collect the suspected violations that are passed on for replay."""
     handed, repeat = [], runs.repeat
     monkeypatch.setattr(runs.Runs, "_take_whole", lambda self, *_, **__: setattr(self, "_whole_steps", 10**9))
     monkeypatch.setattr(runs, "repeat", lambda *given: handed.append(given) or repeat(*given))
@@ -269,7 +269,7 @@ def test_a_run_in_place_finds_a_violation(cls, suspicions):
 
 
 @pytest.mark.parametrize("cls", [InOrder, NeverFires, Fenced])
-def test_a_run_in_place_keeps_to_the_model(cls, suspicions):
+def test_a_run_in_place_respects_the_model(cls, suspicions):
     simulation, result = simulate(cls(), 200)
     assert (result, suspicions) == (None, [])
     assert sum(attempt.sample.steps % 10**9 for attempt in simulation.list_attempts()) >= 2_000

@@ -1,4 +1,4 @@
-"""Why a predicate has its truth value: each form of expression with its reasons in full."""
+"""Explanations of a predicate's truth value, with the full expected text for each form of expression."""
 
 from __future__ import annotations
 
@@ -178,7 +178,7 @@ WHY = {
 
 @pytest.mark.parametrize("name", WHY)
 def test_the_reasons_of_each_form(name: str) -> None:
-    """The false part, the witnesses and the values, and nothing else."""
+    """An explanation has the false subexpression, the witnesses and the values, and nothing else."""
     walked = walk(getattr(Model, name), (Model(), S))
     assert walked is not None
     assert walked.value is getattr(Model(), name)(S) is False
@@ -187,7 +187,7 @@ def test_the_reasons_of_each_form(name: str) -> None:
 
 
 def test_an_overriding_predicate_is_followed_to_the_one_it_calls() -> None:
-    """`super()` means in the walk what it means in the method."""
+    """The walker resolves `super()` as the method does."""
     walked = walk(Derived.conjunction, (Derived(), S))
     assert walked is not None
     assert walked.reason is not None
@@ -196,15 +196,15 @@ def test_an_overriding_predicate_is_followed_to_the_one_it_calls() -> None:
     assert "    false: 2 in s.votes   (2 in {1, 3})" in lines
 
 
-def test_the_tests_on_the_way_are_kept() -> None:
-    """What decided the branch that was taken can be told as well."""
+def test_branch_conditions_are_recorded() -> None:
+    """A report can then show why a branch was taken."""
     walked = walk(Model.branches, (Model(), S))
     assert walked is not None
     assert [(test.text, test.value) for test in walked.tests] == [("s.leader is None", False)]
 
 
-def test_what_cannot_be_followed_is_not_explained() -> None:
-    """A function without source, or a statement that makes no sense alone, gives nothing, no crash."""
+def test_a_function_without_source_is_not_explained() -> None:
+    """The walker returns None instead of crashing."""
     scope: dict[str, Any] = {}
     exec("def made(self, s): return False", scope)
     assert walk(scope["made"], (None, None)) is None
@@ -249,7 +249,7 @@ def shadows(self: object, s: State) -> bool:
 
 @pytest.mark.parametrize("function", [breaks, counts, unpacks, shadows])
 def test_a_walk_never_contradicts_the_function(function: Any) -> None:
-    """It gives the function's own value, or none at all."""
+    """The walker returns either the function's own value or no explanation."""
     walked = walk(function, (None, S))
     if walked is not None:
         assert walked.value is function(None, S)
@@ -310,7 +310,7 @@ def not_less(a, b=1):
 
 
 def function_of(expression: str, statements: str) -> Any:
-    """A function with this source, as if it stood in a file."""
+    """Define a function from source text, and register the source as if it came from a file."""
     text = (
         f"{HELPERS}\ndef predicate(x, y, items):\n{textwrap.indent(statements.format(expression), '    ')}\n"
     )
@@ -337,7 +337,7 @@ SHAPES = [
 def test_the_walk_agrees_with_the_function(
     expression: str, shape: str, x: int, y: int, items: tuple[int, ...]
 ) -> None:
-    """The walked truth value is the function's own result, and so is the reason's."""
+    """The walker and its explanation both have the function's own truth value."""
     function = function_of(expression, shape)
     walked = walk(function, (x, y, items))
     assert walked is not None

@@ -59,7 +59,7 @@ def set_tenant():
 """
 
 
-def test_a_pool_is_reported_only_if_threads_could_tell(tmp_path):
+def test_a_pool_is_reported_only_if_threads_could_observe_it(tmp_path):
     _, output = run(
         tmp_path,
         POOLS,
