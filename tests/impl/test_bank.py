@@ -1,4 +1,4 @@
-"""Banks with separate databases: a transfer happens at both ends or at none, wherever a node crashes."""
+"""Banks with separate databases: a transfer is atomic, whichever node crashes and whenever it does."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def cluster(seed: int = 0, by: Commitment = TWO) -> Cluster:
 def transfer(
     banks: Cluster, number: int, payer: str, payee: str, amount: int, at: int = 1, by: Commitment = TWO
 ) -> Customer:
-    """Ask a bank for a transfer."""
+    """Submit a transfer to bank `at`, and return the customer that will get the outcome."""
     customer = Customer()
     name = Transfer(payer, payee, amount).transaction_name(f"{number:x}")
     banks.hosts[RM(at)].enqueue(Input(name, Request(by.command(name, at)), customer))
@@ -92,7 +92,7 @@ def transfer(
 
 
 def balances(banks: Cluster) -> dict[str, int]:
-    """What is on the disks."""
+    """Return the balances that are stored on the banks' disks."""
     found = {}
     for host in banks.hosts.values():
         found.update(
@@ -101,8 +101,8 @@ def balances(banks: Cluster) -> dict[str, int]:
     return found
 
 
-def test_money_moves_if_there_is_enough() -> None:
-    """A bank that cannot pay votes no, and nothing happens anywhere."""
+def test_a_transfer_commits_only_with_sufficient_funds() -> None:
+    """A bank that cannot pay votes no, and no balance changes."""
     banks = cluster()
     paid_in = transfer(banks, 1, "cash@n1", "ann@n1", 100)
     banks.scheduler.run(1)
@@ -114,8 +114,7 @@ def test_money_moves_if_there_is_enough() -> None:
     assert balances(banks) == {"cash@n1": -100, "ann@n1": 40, "bob@n2": 60}
 
 
-def test_money_is_not_promised_twice() -> None:
-    """Two transfers at once, for which together there is not enough."""
+def test_concurrent_transfers_cannot_overdraw_an_account() -> None:
     for seed in range(20):
         banks = cluster(seed)
         transfer(banks, 1, "cash@n1", "ann@n1", 100)
@@ -130,8 +129,8 @@ def test_money_is_not_promised_twice() -> None:
 
 
 @pytest.mark.parametrize("by", [TWO, THREE], ids=["two phases", "three phases"])
-def test_of_transfers_with_one_number_one_is_done_at_most(by: Commitment) -> None:
-    """Asked for one after the other, or of two banks at once.  One that was aborted leaves its number to others."""
+def test_at_most_one_transfer_with_a_given_number_commits(by: Commitment) -> None:
+    """This holds for sequential and concurrent requests. The number of an aborted transfer can be reused."""
     banks = cluster(by=by)
     for amount, outcome in ((5, Outcome.COMMIT), (6, Outcome.ABORT), (5, Outcome.COMMIT)):
         asked = transfer(banks, 1, "cash@n1", "ann@n2", amount, by=by)
@@ -151,7 +150,7 @@ def test_of_transfers_with_one_number_one_is_done_at_most(by: Commitment) -> Non
 
 
 def crashed(by: Commitment, node: int, moment: int, *, written: bool, lasts: float) -> Cluster:
-    """Banks in which a transfer has begun, and one of them has crashed a while later."""
+    """Start a transfer, crash one bank shortly afterwards, and return the cluster."""
     banks = cluster(by=by)
     transfer(banks, 1, "cash@n2", "ann@n2", 100, at=2, by=by)
     banks.scheduler.run(1)
@@ -171,8 +170,8 @@ def logs(banks: Cluster) -> list[Any]:
 @pytest.mark.parametrize("by", [TWO, THREE], ids=["two phases", "three phases"])
 @pytest.mark.parametrize("written", [True, False])
 @pytest.mark.parametrize("node", [1, 2, 3])
-def test_a_crash_at_any_moment_splits_no_transfer(by: Commitment, node: int, written: bool) -> None:
-    """Coordinator, payer or payee; before, during and after each of its writes; and all learn the decision."""
+def test_a_transfer_is_atomic_under_a_crash_at_any_moment(by: Commitment, node: int, written: bool) -> None:
+    """The coordinator, payer or payee crashes before, during or after a write, and all banks still agree."""
     ends = set()
     for moment in range(80):
         banks = crashed(by, node, moment, written=written, lasts=0.3)
@@ -184,14 +183,13 @@ def test_a_crash_at_any_moment_splits_no_transfer(by: Commitment, node: int, wri
             {Outcome.ABORT},
             {Outcome.ABORT, None},
             {None},
-        )  # None: never heard of it
+        )  # None: the bank never saw the transfer
         assert isinstance(validate(by.protocol, banks.journal.logs), Explained)
     assert ends == {(100, 0), (40, 60)}
 
 
 @pytest.mark.parametrize(("by", "blocks"), [(TWO, True), (THREE, False)], ids=["two phases", "three phases"])
-def test_three_phases_do_not_wait_for_a_coordinator_that_is_gone(by: Commitment, blocks: bool) -> None:
-    """There are moments at which two phases have to, for as long as it takes."""
+def test_only_two_phase_commit_blocks_when_the_coordinator_is_down(by: Commitment, blocks: bool) -> None:
     waits = set()
     for moment in range(80):
         banks = crashed(by, 1, moment, written=True, lasts=100)
@@ -200,16 +198,14 @@ def test_three_phases_do_not_wait_for_a_coordinator_that_is_gone(by: Commitment,
     assert waits == {False, blocks}
 
 
-def test_a_crash_of_the_schedule_is_one_of_these() -> None:
-    """The simulation crashes nodes by the same method."""
+def test_a_scheduled_crash_takes_its_node_down() -> None:
     banks = Cluster(TWO.bank, [*NAMES], TWO.delays, NONE, Random(0), MemoryJournal())
     banks.start([Crash(0.1, 1, 0.1, written=True)])
     banks.scheduler.run(0.15)
     assert [host.up for host in banks.hosts.values()] == [True, False, True]
 
 
-def test_names_of_transactions_say_what_they_are() -> None:
-    """And what is no such name is none."""
+def test_transaction_names_round_trip_and_malformed_ones_are_rejected() -> None:
     transfer_ = Transfer("ann@n1", "bob@n2", 5)
     assert parse_transfer(transfer_.transaction_name("1f")) == transfer_
     for wrong in [
@@ -223,8 +219,7 @@ def test_names_of_transactions_say_what_they_are() -> None:
         assert parse_transfer(wrong) is None
 
 
-def test_the_simulation_is_not_asked_what_it_cannot_know() -> None:
-    """An instance that a stranger names is aborted, as nobody knows what it is about."""
+def test_a_transaction_with_a_malformed_name_is_aborted() -> None:
     banks = cluster()
     banks.hosts[RM(1)].enqueue(Input("nonsense", Request("nonsense"), customer := Customer()))
     banks.scheduler.run(1)

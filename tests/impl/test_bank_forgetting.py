@@ -1,4 +1,4 @@
-"""Banks forget old transfers, once all of them know how these ended, and never take one for new."""
+"""Banks forget old transfers once every bank knows the outcome, and never mistake a forgotten one for a new one."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def forgetful(banks: Cluster) -> Cluster:
 
 
 def make_forgetful(parts: Parts) -> None:
-    """Before the bank starts."""
+    """Make a bank keep few transfers. Call this before the bank starts."""
     service: Any = parts.service
     service.forgetting = parts.node.over = Forgetting(
         proposes_markers=parts.node.me == RM(1), kept=KEPT, step=STEP
@@ -76,8 +76,8 @@ def known(banks: Cluster) -> list[int]:
 
 
 @PROTOCOLS
-def test_disks_and_memories_do_not_grow(by: Commitment) -> None:
-    """However many transfers there are, each bank keeps the last ones, and what it says stays explained."""
+def test_disk_and_memory_use_stay_bounded(by: Commitment) -> None:
+    """Each bank keeps only the latest transfers, and the journals still validate."""
     banks = forgetful(cluster(by=by))
     for milliseconds in range(40):
         assert transfer(banks, milliseconds, by, at=1 + milliseconds % 3).told == [Outcome.COMMIT]
@@ -95,8 +95,8 @@ def test_disks_and_memories_do_not_grow(by: Commitment) -> None:
 
 
 @PROTOCOLS
-def test_an_old_transfer_is_not_taken_for_a_new_one(by: Commitment) -> None:
-    """Whichever bank is asked, and also after a restart."""
+def test_an_old_transfer_is_not_mistaken_for_a_new_one(by: Commitment) -> None:
+    """This holds at every bank, and after a restart."""
     banks = forgetful(cluster(by=by))
     for milliseconds in range(20):
         transfer(banks, milliseconds, by)
@@ -115,8 +115,8 @@ def test_an_old_transfer_is_not_taken_for_a_new_one(by: Commitment) -> None:
 
 
 @PROTOCOLS
-def test_nothing_is_forgotten_while_a_bank_may_still_ask(by: Commitment) -> None:
-    """A bank that is down cannot acknowledge.  The others forget once it is back."""
+def test_nothing_is_forgotten_while_a_bank_is_down(by: Commitment) -> None:
+    """That bank cannot acknowledge the outcomes. The others forget them once it is back."""
     banks = forgetful(cluster(by=by))
     banks.hosts[RM(3)].crash(written=True, lasts=1000)
     for milliseconds in range(20):
@@ -129,8 +129,8 @@ def test_nothing_is_forgotten_while_a_bank_may_still_ask(by: Commitment) -> None
     assert max(known(banks)) <= KEPT + STEP + 3
 
 
-def test_numbers_without_a_date_are_kept_for_ever() -> None:
-    """As released versions promise."""
+def test_numbers_without_a_date_are_kept_forever() -> None:
+    """Released versions guarantee this."""
     banks = forgetful(cluster())
     name = Transfer("cash@n1", "ann@n2", 7).transaction_name("1f")
     for _ in range(2):
@@ -143,8 +143,8 @@ def test_numbers_without_a_date_are_kept_for_ever() -> None:
     assert balances(banks) == {"cash@n1": -27, "ann@n2": 27}
 
 
-def test_a_bank_with_a_released_version_is_asked_to_forget_nothing() -> None:
-    """It would vote no, and keep that for ever."""
+def test_nothing_is_forgotten_while_a_bank_runs_a_released_version() -> None:
+    """That bank would vote no on the end marker, and keep the record of its vote forever."""
     banks = forgetful(cluster())
     for host in banks.hosts.values():
         host.parts.service.released = {"n2"}
@@ -180,7 +180,7 @@ class Forgetful(ServiceSubject):
 
 
 def wrong(subject: Forgetful, faults: Faults, seed: int) -> tuple[object, Run]:
-    """What no bank may do, in the run of a seed."""
+    """Simulate one seed. Return its failure or violation, if any, and the run."""
     run = play(subject, schedule(subject, seed, faults, 4))
     found = validate(subject.protocol, run.notes.logs)
     unexplained = found if isinstance(found, Unexplained) else None
@@ -191,8 +191,8 @@ def wrong(subject: Forgetful, faults: Faults, seed: int) -> tuple[object, Run]:
     ("service", "faults"),
     [("two-phase-bank", Faults()), ("three-phase-bank", Faults(lossy=0, pauses=0, partitions=0))],
 )
-def test_no_money_is_lost_whatever_goes_wrong_while_banks_forget(service: str, faults: Faults) -> None:
-    """Crashes at any moment, messages that are late, lost or repeated, and customers that ask again."""
+def test_no_money_is_lost_under_faults_while_banks_forget(service: str, faults: Faults) -> None:
+    """Banks crash, messages are delayed, lost or duplicated, and customers retry."""
     subject = Forgetful(service, Dated)
     forgot = finished = 0  # runs
     for seed in range(12):
@@ -204,16 +204,16 @@ def test_no_money_is_lost_whatever_goes_wrong_while_banks_forget(service: str, f
     assert finished > 5
 
 
-def test_a_bank_that_takes_old_transfers_for_new_ones_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
-    """So the runs above would show it."""
+def test_a_bank_that_mistakes_old_transfers_for_new_ones_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    """This shows that the previous test can fail."""
     monkeypatch.setattr(Forgetting, "refuses", lambda self, instance: False)
     monkeypatch.setattr(Forgetting, "__contains__", lambda self, instance: False)
     subject = Forgetful("two-phase-bank", Dated)
     assert any(wrong(subject, Faults(), seed)[0] for seed in range(20))
 
 
-def test_a_bank_acknowledges_only_what_it_does_not_wait_for() -> None:
-    """And begins nothing as old from then on, unless the end is aborted."""
+def test_a_bank_accepts_an_end_marker_only_if_no_older_transfer_is_pending() -> None:
+    """It then refuses new transfers that are older than the marker, unless the marker is aborted."""
     name = Transfer("cash@n1", "ann@n2", 1).transaction_name
     bank = Forgetting()
     bank.record_start(name(dated(5)))
@@ -236,8 +236,8 @@ def test_a_bank_acknowledges_only_what_it_does_not_wait_for() -> None:
     assert later not in bank
 
 
-def test_new_numbers_have_dates_in_their_order() -> None:
-    """And leave room for long names."""
+def test_new_numbers_are_ordered_by_date() -> None:
+    """A transfer with long account names gets a shorter number."""
     short = Transfer("cash@n1", "ann@n2", 1)
     numbers = [new_number(short) for _ in range(100)]
     assert all(map(UUID7.fullmatch, numbers))
@@ -253,7 +253,7 @@ def test_new_numbers_have_dates_in_their_order() -> None:
 
 
 def asked(parts: Any, method: str, number: str) -> httpx.Response:
-    """The answer of a bank over HTTP that decides nothing."""
+    """Send a request to a bank's HTTP application, with no running node behind it."""
     body = {"payer": "cash@n1", "payee": "ann@n2", "amount": 1} if method == "PUT" else None
 
     async def ask() -> httpx.Response:
@@ -266,8 +266,8 @@ def asked(parts: Any, method: str, number: str) -> httpx.Response:
     return asyncio.run(ask())
 
 
-def test_a_question_about_an_old_transfer_gets_a_clear_answer() -> None:
-    """And so does a number of a time to come, which would be kept longer than all others."""
+def test_a_request_for_a_forgotten_transfer_gets_a_clear_error() -> None:
+    """So does a number that is dated in the future, which would be kept longer than all others."""
     parts = assemble("two-phase-bank", NodeConfig("n1", ("n1", "n2"), {}, Timing(), "secret"))
     service: Any = parts.service
     known = Transfer("cash@n1", "ann@n2", 1).transaction_name(dated(3))
@@ -289,10 +289,9 @@ def test_a_question_about_an_old_transfer_gets_a_clear_answer() -> None:
     assert (early.status_code, "correct the client's clock" in early.json()["error"]) == (422, True)
 
 
-def test_the_command_says_that_the_outcome_of_an_old_transfer_is_unknown(
+def test_the_command_reports_an_unknown_outcome_for_a_forgotten_transfer(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """With the exit code for that."""
     make(tmp_path / "banks", ["n1", "n2"], "two-phase-bank")
     answer = httpx.Response(410, json={"error": FORGOTTEN})
     monkeypatch.setattr(BankClient, "transfer", lambda *_: answer)
@@ -301,8 +300,7 @@ def test_the_command_says_that_the_outcome_of_an_old_transfer_is_unknown(
     assert (found.exit_code, found.output) == (3, f"{FORGOTTEN}\n")
 
 
-def test_a_bank_that_forgets_what_it_waits_for_is_not_explained() -> None:
-    """A journal says what was forgotten, and excuses nothing else."""
+def test_a_journal_that_forgets_a_pending_transfer_fails_validation() -> None:
     banks = forgetful(cluster())
     transfer(banks, 0, TWO)
     log = banks.journal.logs[RM(2)]

@@ -76,7 +76,7 @@ def waits(parts, *events):
 
 
 def in_a_round():
-    """A leader that waits for the commit of an entry."""
+    """Return a leader that is waiting for an entry to commit."""
     parts = leading(10)
     due(parts, Request(WRITE))
     return parts
@@ -136,7 +136,7 @@ class OracleServer(StoreServer):
 
 @pytest.mark.parametrize("seed", range(12))
 def test_a_follower_takes_the_steps_of_the_spec(seed):
-    """Also while members come and go."""
+    """This also holds during membership changes."""
     first, second = (
         play(store, schedule(store, seed, Faults(), 4))
         for store in (SimulatedStore(), SimulatedStore(OracleServer))

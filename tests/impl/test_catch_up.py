@@ -61,7 +61,7 @@ def node(label, journal=VERSION):
 
 
 def snapshot(keys, length=10):
-    """As another node sends it."""
+    """Build a snapshot as it would arrive from another node."""
     puts = (Entry(1, encode_command(op.Put(str(key), bytes(length)), 0, 0)) for key in keys)
     made = EMPTY.after((Entry(1, LEARNS), *puts))
     state = FULL_STATE.from_data(REQUESTS.pack(made.state, type(made.state))).state
@@ -175,7 +175,7 @@ def test_other_tasks_run_between_the_pieces_of_a_long_message():
     }
 
 
-def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatch):  # noqa: F811 - the fixture
+def test_a_long_message_is_resent_if_its_reply_may_be_lost(secured, monkeypatch):  # noqa: F811 - the fixture
     monkeypatch.setattr(frames, "MIN_COOLDOWN_S", 3600)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
 
@@ -191,8 +191,8 @@ def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatc
     asyncio.run(talk())
 
 
-def test_a_connection_that_ends_at_once_repeats_no_message(secured, monkeypatch):  # noqa: F811 - the fixture
-    """A new node calls all first nodes, and hangs up where another node has taken the place of one."""
+def test_a_short_lived_connection_causes_no_resend(secured, monkeypatch):  # noqa: F811 - the fixture
+    """A new node dials all initial nodes, and hangs up if one of them has been replaced."""
     monkeypatch.setattr(frames, "MIN_COOLDOWN_S", 3600)
     monkeypatch.setattr("impl.network.links.STABLE_AFTER_S", 3600)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
@@ -215,7 +215,7 @@ def test_a_connection_that_ends_at_once_repeats_no_message(secured, monkeypatch)
 
 
 def leader(length, has, *, covered=0, journal=VERSION, uncommitted=0):
-    """A leader with a learner.  `has` says how far some nodes have come; the others have all."""
+    """Return a leader with a learner. `has` gives the match index of some nodes; the others are up to date."""
     parts = node("n1", journal)
     log = CompactedLog(EMPTY, [Entry(1, LEARNS), *[NOTHING] * (length + uncommitted - 1)]).compacted(covered)
     match = {**dict.fromkeys(LEARNS.all, length), **has}
@@ -244,13 +244,13 @@ def leader(length, has, *, covered=0, journal=VERSION, uncommitted=0):
         (NEW, SPARING_LEARNERS - 1, 0, 999),
     ],
 )
-def test_a_learner_gets_a_long_log_in_portions(peer, journal, uncommitted, entries):
+def test_a_learner_gets_a_long_log_in_chunks(peer, journal, uncommitted, entries):
     parts = leader(1000, {peer: 1}, journal=journal, uncommitted=uncommitted)
     assert len(parts.node.protocol.append_to(parts.node.states[""], peer).message.entries) == entries
 
 
 @pytest.mark.parametrize(("most", "round_trip"), [(1, 1), (50, 1), (3000, 1), (100, 8), (40, 16)])
-def test_a_learner_catches_up_with_clients(most, round_trip):
+def test_a_learner_catches_up_while_clients_write(most, round_trip):
     """Each round has up to `most` new entries, and answers come some rounds later."""
     chance, parts = Random(most), leader(3 * MAX_LAG, {NEW: 1})
     protocol, server = parts.node.protocol, parts.node.states[""]
@@ -301,13 +301,13 @@ def test_a_learner_that_is_far_behind_writes_only_the_result_of_entries(label, l
         ({"has": 1}, "12,000 entries to go"),
     ],
 )
-def test_each_stage_has_its_words(member, told):
+def test_each_stage_of_catch_up_has_a_progress_message(member, told):
     standing = MembershipView({"n4.4": {"has": 0, "lacks": 12_000, **member}}, [], 99_000_000)
     assert standing.progress("n4.4") == told
 
 
-def test_a_new_node_says_that_it_takes_over_and_when_it_votes():
-    """Its snapshot may be older than the entry that names it."""
+def test_a_new_node_reports_that_it_is_catching_up_and_when_it_votes():
+    """Its snapshot may be older than the entry that adds it to the cluster."""
     lines = []
     place = NodeConfig(
         "n4.4", NODES, dict.fromkeys(NODES, ""), Timing(), "", log=lambda event, **_: lines.append(event)
@@ -328,7 +328,7 @@ def test_a_new_node_says_that_it_takes_over_and_when_it_votes():
     assert lines == ["has no vote yet", "follows", "votes"]
 
 
-def test_the_command_says_that_a_new_node_has_ended(tmp_path, monkeypatch):
+def test_the_command_reports_a_new_node_that_exits_before_it_catches_up(tmp_path, monkeypatch):
     pids = iter([1, None])
     monkeypatch.setattr(local, "running", lambda folder, name: next(pids))
     standing = MembershipView({"n4.4": {"has": 0, "lacks": 9}}, [], 0)

@@ -1,4 +1,4 @@
-"""A replica of the causal store whose memory is limited, whoever is down."""
+"""A replica of the causal store uses bounded memory, whichever replicas are down."""
 
 from __future__ import annotations
 
@@ -58,15 +58,15 @@ async def replica(folder: Path) -> AsyncIterator[tuple[Host, httpx.AsyncClient]]
 
 
 async def put(client: httpx.AsyncClient, key: str) -> tuple[int, Any]:
-    """Write ten thousand bytes: the status, and what is wrong."""
+    """Write 10,000 bytes, and return the HTTP status and the error message."""
     answer = await client.put(f"/v1/kv/{key}", content=b"x" * 10_000)
     return answer.status_code, answer.json().get("error")
 
 
-def test_what_a_replica_keeps_for_one_that_is_down_is_limited(
+def test_the_backlog_for_a_replica_that_is_down_is_limited(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also after a restart.  Clients can read meanwhile, and write once the other one is back."""
+    """The limit survives a restart. Clients can still read, and can write again once that replica is back."""
     monkeypatch.setattr(causal, "MAX_SIZE", 50_000)
 
     async def talk() -> None:
@@ -85,8 +85,8 @@ def test_what_a_replica_keeps_for_one_that_is_down_is_limited(
     asyncio.run(talk())
 
 
-def test_what_is_in_the_store_is_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whoever deletes something has room again."""
+def test_the_size_of_the_store_is_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Deleting a key frees space."""
     monkeypatch.setattr(causal, "MAX_SIZE", 50_000)
 
     async def talk() -> None:
@@ -94,7 +94,7 @@ def test_what_is_in_the_store_is_limited(tmp_path: Path, monkeypatch: pytest.Mon
 
             async def arrives(writes: int) -> None:
                 host.deliver("n2", "", Progress(Map({ME: writes, OTHER: 0})), 0)
-                await client.get("/v1/kv/a")  # answered after that
+                await client.get("/v1/kv/a")  # answered only after the message was handled
 
             for number in range(5):
                 assert (await put(client, str(number)))[0] == 200

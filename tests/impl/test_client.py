@@ -1,4 +1,4 @@
-"""Whom a client of a cluster asks, and when it gives up; the nodes are functions."""
+"""Which node a cluster client contacts, and when it gives up. Functions play the part of the nodes."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ Made = Callable[..., tuple[Client, list[str]]]
 
 @pytest.fixture
 def client(tmp_path: Path) -> Made:
-    """A client of three nodes that answer as a function says, and a list of the nodes that it asks."""
+    """A factory that returns a client of three fake nodes, and a list that records the nodes it contacts."""
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     settings.write(folder, evolve(settings.read(folder), tls=False))
@@ -50,7 +50,7 @@ def client(tmp_path: Path) -> Made:
 
 
 def only(*up: str) -> Answer:
-    """Nobody can connect to the other nodes."""
+    """Return a responder for which all nodes but those in `up` refuse the connection."""
 
     def answer(name: str) -> httpx.Response:
         if name not in up:
@@ -98,7 +98,7 @@ def test_a_node_with_a_fault_does_not_count(client: Made) -> None:
         asks.majority("/v1/kv")
 
 
-def test_the_leader_that_a_node_names_is_asked_from_then_on(client: Made) -> None:
+def test_the_client_follows_a_redirect_and_remembers_the_leader(client: Made) -> None:
     def answer(name: str) -> httpx.Response:
         if name == "n3":
             return httpx.Response(200, text=name)
@@ -109,8 +109,8 @@ def test_the_leader_that_a_node_names_is_asked_from_then_on(client: Made) -> Non
     assert asked == ["n1", "n3", "n3"]
 
 
-def test_a_write_that_may_have_been_done_is_not_repeated(client: Made) -> None:
-    """If the caller says so; a node that refuses the connection has done nothing."""
+def test_a_write_that_may_have_taken_effect_is_not_retried(client: Made) -> None:
+    """This applies with `again=False`. A refused connection is still retried, since nothing was sent."""
 
     def answer(name: str) -> httpx.Response:
         raise httpx.ConnectError("refused") if name == "n1" else httpx.ReadError("cut off")
@@ -175,7 +175,7 @@ def test_a_session_is_opened_once_a_full_store_has_room() -> None:
 
 
 def refusing(times: int) -> Answer:
-    """No node listens for so many requests; then they answer."""
+    """Return a responder that refuses the first `times` connections and then answers."""
     left = iter(range(times))
 
     def answer(name: str) -> httpx.Response:
@@ -187,16 +187,17 @@ def refusing(times: int) -> Answer:
 
 
 @pytest.mark.parametrize("method", ["persist", "majority"])
-def test_a_client_does_not_wait_for_nodes_that_do_not_run(client: Made, method: str) -> None:
-    """That is known long before its patience is over."""
+def test_a_client_does_not_wait_for_nodes_that_are_not_running(client: Made, method: str) -> None:
+    """It gives up long before its timeout."""
     asks, _ = client(refusing(10**9), patience_s=10**9)
     with pytest.raises(Unanswered, match="0 of 3 nodes run") as told:
         asks.persist("PUT", "/v1/kv/a") if method == "persist" else asks.majority("/v1/kv")
     assert told.value.done is False
 
 
-def test_a_client_waits_for_nodes_that_start(client: Made, monkeypatch: pytest.MonkeyPatch) -> None:
-    """They run on this machine, and listen a little later."""
+def test_a_client_waits_for_local_nodes_that_are_starting(
+    client: Made, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("impl.cluster.client.ABSENT_S", 0)
     monkeypatch.setattr("impl.cluster.local.running", lambda folder, name: 7 if name == "n2" else None)
     asks, asked = client(refusing(20), patience_s=10**9)
@@ -204,10 +205,8 @@ def test_a_client_waits_for_nodes_that_start(client: Made, monkeypatch: pytest.M
     assert len(asked) == 21
 
 
-def test_a_client_waits_for_a_node_that_it_cannot_reach(
-    client: Made, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Nobody knows whether that one runs."""
+def test_a_client_waits_for_an_unreachable_node(client: Made, monkeypatch: pytest.MonkeyPatch) -> None:
+    """After a connection timeout, the client cannot tell whether the node is running."""
     monkeypatch.setattr("impl.cluster.client.ABSENT_S", 0)
     refuses = refusing(10**9)
 

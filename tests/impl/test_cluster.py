@@ -1,4 +1,4 @@
-"""Three real processes: what was acknowledged is there, whoever is killed."""
+"""A cluster of three real processes keeps every acknowledged write, whichever node is killed."""
 
 from __future__ import annotations
 
@@ -38,20 +38,20 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """A command: its exit code, and what it prints."""
+    """Run a command, and return its exit code and output."""
     done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
     return done.exit_code, done.stdout + done.stderr
 
 
 def leader(folder: Path) -> str:
-    """The node that leads, once there is one."""
+    """Wait for a leader, and return its name."""
     code, name = run("cluster", "leader", cluster=folder)
     assert code == 0
     return name.strip()
 
 
-def test_the_commands_do_what_they_say(cluster: Path) -> None:
-    """And exit with 1 where something is not done."""
+def test_client_commands_work(cluster: Path) -> None:
+    """They exit with 1 if the operation does not take effect."""
     assert run("kv", "put", "a", "1", cluster=cluster)[0] == 0
     assert run("kv", "get", "a", cluster=cluster) == (0, "1\n")
     assert run("kv", "get", "b", cluster=cluster) == (1, "there is no `b`\n")
@@ -89,8 +89,7 @@ def test_the_commands_do_what_they_say(cluster: Path) -> None:
     )
 
 
-def test_a_node_tells_how_long_its_clients_wait(cluster: Path) -> None:
-    """In the status, and to Prometheus."""
+def test_a_node_reports_latency_in_its_status_and_metrics(cluster: Path) -> None:
     with StoreClient(cluster, node=leader(cluster)) as store:
         store.put("measured", b"1")
         status, metrics = store.persist("GET", "/v1/status").json(), store.persist("GET", "/metrics").text
@@ -101,8 +100,7 @@ def test_a_node_tells_how_long_its_clients_wait(cluster: Path) -> None:
     assert float(figures["quorate_term"]) == status["term"]
 
 
-def test_what_was_acknowledged_survives_the_leader(cluster: Path) -> None:
-    """It is killed without notice, and comes back with what it had."""
+def test_acknowledged_writes_survive_killing_the_leader(cluster: Path) -> None:
     store = StoreClient(cluster)
     for round_ in range(3):
         first = leader(cluster)
@@ -114,8 +112,7 @@ def test_what_was_acknowledged_survives_the_leader(cluster: Path) -> None:
     assert store.add("rounds", 1).json() == {"value": 1, "text": "1"}
 
 
-def test_all_of_them_start_again_with_what_they_had(cluster: Path) -> None:
-    """After an orderly stop."""
+def test_data_survives_a_clean_restart_of_all_nodes(cluster: Path) -> None:
     assert run("counter", "add", "kept", "7", cluster=cluster)[0] == 0
     assert run("cluster", "stop", cluster=cluster) == (0, "n1, n2, n3: stopped\n")
     code, text = run("cluster", "status", "--format", "json", cluster=cluster)
@@ -124,8 +121,7 @@ def test_all_of_them_start_again_with_what_they_had(cluster: Path) -> None:
     assert run("counter", "get", "kept", cluster=cluster) == (0, "value 7\n")
 
 
-def test_without_a_majority_nothing_is_said_to_be_done(cluster: Path) -> None:
-    """And nothing is read."""
+def test_a_read_fails_without_a_majority(cluster: Path) -> None:
     local.kill(cluster, "n1")
     local.kill(cluster, "n2")
     store = StoreClient(cluster, patience_s=1)
@@ -134,8 +130,8 @@ def test_without_a_majority_nothing_is_said_to_be_done(cluster: Path) -> None:
     local.start(cluster, settings.read(cluster), ["n1", "n2"])
 
 
-def test_values_may_be_long_but_not_endless(cluster: Path) -> None:
-    """Many at once do not fit into one message between nodes."""
+def test_values_may_be_large_up_to_a_limit(cluster: Path) -> None:
+    """Together, these values do not fit into one message between nodes."""
     with StoreClient(cluster) as store:
         for number in range(12):
             assert store.put(f"long {number}", b"x" * (1 << 20)).is_success
@@ -143,8 +139,8 @@ def test_values_may_be_long_but_not_endless(cluster: Path) -> None:
         assert store.put("longer", b"x" * (1 << 20) + b"x").status_code == 413
 
 
-def test_a_node_whose_port_is_taken_says_so(cluster: Path, tmp_path: Path) -> None:
-    """With the last line of its log."""
+def test_a_node_reports_that_its_port_is_in_use(cluster: Path, tmp_path: Path) -> None:
+    """The error quotes the last line of the node's log."""
     folder = tmp_path / "other"
     make(folder, NODES, "store")
     taken = settings.read(cluster).nodes["n1"]
@@ -153,8 +149,8 @@ def test_a_node_whose_port_is_taken_says_so(cluster: Path, tmp_path: Path) -> No
     assert (code, "failed to start" in text, "in use" in text) == (2, True, True)
 
 
-def test_whoever_stops_a_copy_stops_nobody_else(cluster: Path, tmp_path: Path) -> None:
-    """A copy has the numbers of the original's processes, which may also be those of anybody by now."""
+def test_stopping_a_copy_of_a_cluster_folder_stops_no_other_process(cluster: Path, tmp_path: Path) -> None:
+    """The copy has the original's pid files, and those pids may belong to any process by now."""
     copy = tmp_path / "copy"
     shutil.copytree(cluster, copy)
     before = [local.running(cluster, name) for name in NODES]
@@ -166,8 +162,8 @@ def test_whoever_stops_a_copy_stops_nobody_else(cluster: Path, tmp_path: Path) -
     assert local.running(copy, "n1") is None
 
 
-def test_a_cluster_that_is_renamed_can_still_be_stopped(tmp_path: Path) -> None:
-    """And leaves no numbers behind."""
+def test_a_renamed_cluster_can_still_be_stopped(tmp_path: Path) -> None:
+    """No pid file is left behind."""
     make(tmp_path / "old", ("n1",), "causal-store")
     local.start(tmp_path / "old", settings.read(tmp_path / "old"), ["n1"])
     new = (tmp_path / "old").rename(tmp_path / "new")
@@ -178,8 +174,7 @@ def test_a_cluster_that_is_renamed_can_still_be_stopped(tmp_path: Path) -> None:
     assert not (new / "n1" / "pid").exists()
 
 
-def test_a_node_in_the_foreground_is_seen_and_stopped(tmp_path: Path) -> None:
-    """As any other one."""
+def test_a_foreground_node_can_be_found_and_stopped(tmp_path: Path) -> None:
     make(tmp_path / "cluster", ("n1",), "causal-store")
     arguments = ["cluster", "start", "--foreground", "n1", "--cluster", str(tmp_path / "cluster")]
     with subprocess.Popen([sys.executable, "-m", "checker", *arguments], stderr=subprocess.DEVNULL) as node:
@@ -191,15 +186,15 @@ def test_a_node_in_the_foreground_is_seen_and_stopped(tmp_path: Path) -> None:
         assert node.wait() == 0
 
 
-def test_a_cluster_is_not_made_over_another(cluster: Path) -> None:
-    """Mistakes are told, and end with 2."""
+def test_init_refuses_an_existing_cluster(cluster: Path) -> None:
+    """Like other usage errors, this exits with 2."""
     assert run("cluster", "init", cluster=cluster)[0] == 2
     assert run("cluster", "start", "n4", cluster=cluster)[0] == 2
     assert run("kv", "get", "a", cluster=cluster / "nowhere")[0] == 2
 
 
 def test_banks_move_money(tmp_path: Path) -> None:
-    """At both ends, or at none; a bank that was killed knows what it had."""
+    """Transfers are atomic, and a bank that was killed recovers its balances."""
     folder = tmp_path / "banks"
     assert run("cluster", "init", "--service", "two-phase-bank", cluster=folder)[0] == 0
     try:
@@ -228,7 +223,7 @@ def test_banks_move_money(tmp_path: Path) -> None:
 
 
 def test_values_may_be_any_bytes(cluster: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """And come back as they were; names are texts."""
+    """Values come back unchanged. Keys must be valid text."""
     done = CliRunner().invoke(
         group, ["kv", "put", "bytes", "-", "--cluster", str(cluster)], input=b"\xff\x00\n"
     )
@@ -241,8 +236,7 @@ def test_values_may_be_any_bytes(cluster: Path, monkeypatch: pytest.MonkeyPatch)
     assert run("kv", "get", "..", cluster=cluster) == (1, "there is no `..`\n")
 
 
-def test_a_key_with_an_end_of_a_line_is_another_one(cluster: Path) -> None:
-    """It overwrites nothing, and is seen in the list."""
+def test_a_key_with_a_trailing_newline_is_a_different_key(cluster: Path) -> None:
     for key, value in (("abc", "precious"), ("abc\n", "--help")):
         assert run("kv", "put", key, value, cluster=cluster)[0] == 0
     assert run("kv", "get", "abc\n", cluster=cluster) == (0, "--help\n")
@@ -255,8 +249,7 @@ def test_a_key_with_an_end_of_a_line_is_another_one(cluster: Path) -> None:
     assert run("kv", "get", "abc", cluster=cluster) == (0, "precious\n")
 
 
-def test_calls_that_nobody_could_do_end_with_2(cluster: Path) -> None:
-    """And say what the limit is."""
+def test_an_oversized_key_or_value_exits_with_2_and_states_the_limit(cluster: Path) -> None:
     long = b"x" * ((1 << 20) + 1)
     done = CliRunner().invoke(group, ["kv", "put", "a", "-", "--cluster", str(cluster)], input=long)
     assert (done.exit_code, "at most 1048576 bytes" in done.output) == (2, True)
@@ -264,8 +257,8 @@ def test_calls_that_nobody_could_do_end_with_2(cluster: Path) -> None:
     assert (code, "at most 64,000 bytes" in " ".join(text.split())) == (2, True)
 
 
-def test_large_counters_are_also_texts(cluster: Path) -> None:
-    """For languages that round numbers beyond 2^53, which may send them so, too."""
+def test_counters_are_also_sent_and_accepted_as_strings(cluster: Path) -> None:
+    """Some languages round JSON numbers above 2^53."""
     with StoreClient(cluster) as store:
         assert store.add("large", (1 << 53) + 1).json() == {
             "value": (1 << 53) + 1,
@@ -276,8 +269,8 @@ def test_large_counters_are_also_texts(cluster: Path) -> None:
         assert store.ask("POST", "/v1/counters/large", json={"amount": "1.0"}).status_code == 422
 
 
-def test_a_leader_that_is_stopped_leaves_nobody_in_doubt(tmp_path: Path) -> None:
-    """Each request is done, or refused with an answer, or finds nobody: none is cut off."""
+def test_a_stopping_leader_leaves_no_request_in_doubt(tmp_path: Path) -> None:
+    """Each request succeeds, gets a 503 or fails to connect. No connection is cut in the middle of a request."""
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     local.start(folder, settings.read(folder), NODES)
@@ -310,8 +303,8 @@ def test_a_leader_that_is_stopped_leaves_nobody_in_doubt(tmp_path: Path) -> None
         local.stop(folder, NODES)
 
 
-def test_whoever_does_not_lead_says_who_does(cluster: Path) -> None:
-    """At once, where one node alone is asked."""
+def test_a_follower_names_the_leader(cluster: Path) -> None:
+    """With `--node`, the command fails at once and does not follow the redirect."""
     name = leader(cluster)
     other = next(node for node in NODES if node != name)
     code, text = run("kv", "get", "a", "--node", other, cluster=cluster)
@@ -320,8 +313,8 @@ def test_whoever_does_not_lead_says_who_does(cluster: Path) -> None:
     )
 
 
-def test_a_node_without_its_memory_does_not_run(tmp_path: Path) -> None:
-    """It would vote twice.  Nor does it run another service on what it has, or with other nodes."""
+def test_a_node_that_lost_its_database_refuses_to_start(tmp_path: Path) -> None:
+    """It could vote twice. A node also refuses the data of another service or another list of nodes."""
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     cluster = settings.read(folder)
@@ -339,8 +332,8 @@ def test_a_node_without_its_memory_does_not_run(tmp_path: Path) -> None:
     assert (code, "is missing" in " ".join(text.split())) == (2, True), text
 
 
-def test_stop_stops_nodes_that_have_just_begun_to_start(cluster: Path, tmp_path: Path) -> None:
-    """As after a start of which one node failed: it says which, why, and that the others run."""
+def test_stop_works_on_nodes_that_are_still_starting(cluster: Path, tmp_path: Path) -> None:
+    """Here one node failed to start. The error names it, gives the cause, and lists the nodes that are running."""
     folder = tmp_path / "other"
     make(folder, NODES, "store")
     mine, taken = settings.read(folder), settings.read(cluster).nodes["n1"]
@@ -352,8 +345,8 @@ def test_stop_stops_nodes_that_have_just_begun_to_start(cluster: Path, tmp_path:
     assert [local.running(folder, name) for name in NODES] == [None] * 3
 
 
-def test_one_node_alone_is_a_majority(tmp_path: Path) -> None:
-    """It leads, commits, and has it all after a crash."""
+def test_a_single_node_is_a_majority(tmp_path: Path) -> None:
+    """It elects itself, commits writes, and recovers them after a crash."""
     folder = tmp_path / "one"
     make(folder, ["solo"], "store")
     local.start(folder, settings.read(folder), ["solo"])

@@ -1,4 +1,4 @@
-"""Values survive the way through bytes; whatever else arrives is refused, and nothing worse happens."""
+"""Values round-trip through the codec, and any other input is rejected as `Malformed`."""
 
 from __future__ import annotations
 
@@ -36,21 +36,20 @@ ENTRIES = (Entry(1, b"a"), Entry(99, bytes(range(256))))
         (Map({Server(1): 3, Server(2): 0}), Map[Server, int]),
     ],
 )
-def test_a_value_survives(value: Any, kind: Any) -> None:
-    """Terms beyond the model's bounds, and commands that the model does not have."""
+def test_a_value_round_trips(value: Any, kind: Any) -> None:
+    """This includes terms beyond the model's bounds, and commands that the model does not have."""
     assert CODEC.unpack(CODEC.pack(value, kind), kind) == value
 
 
 @pytest.mark.parametrize("log", [None, Record.YES, Outcome.ABORT])
-def test_members_of_a_union_of_enums_are_told_apart(log: Any) -> None:
-    """Two of them might have the same value."""
+def test_members_of_a_union_of_enums_are_distinguished(log: Any) -> None:
+    """Members of two different enums may have the same value."""
     codec = Codec({RM(1): "a", RM(2): "b"})
     local = Local(log=log, yes=frozenset({RM(2), RM(1)}))
     assert codec.unpack(codec.pack(local, Local), Local) == local
 
 
-def test_a_snapshot_is_the_state_that_it_stands_for() -> None:
-    """With all that later answers depend on."""
+def test_a_snapshot_round_trips_with_its_state() -> None:
     request = REQUESTS.pack(op.Request(op.Put("k", b"v"), 5), op.Request)
     snapshot = EMPTY.after((Entry(3, request),))
     sent: Any = InstallSnapshot(4, CompactedLog(snapshot))  # type: ignore[arg-type]
@@ -72,20 +71,20 @@ def test_a_snapshot_is_the_state_that_it_stands_for() -> None:
         (None, "one of"),
     ],
 )
-def test_what_does_not_fit_is_refused(data: Any, why: str) -> None:
-    """Nothing is converted, left out or added."""
+def test_data_of_the_wrong_type_is_rejected(data: Any, why: str) -> None:
+    """The codec does not coerce values, drop fields or fill in missing ones."""
     with pytest.raises(Malformed, match=why):
         CODEC.unpack(msgpack.packb(data), Message)
 
 
 @pytest.mark.parametrize("data", [[], ["a"], ["a", 1, 2], [1, "a"], None, 7])
-def test_a_pair_has_its_two_parts(data: Any) -> None:
+def test_a_pair_must_have_two_items(data: Any) -> None:
     assert CODEC.value(["a", 1], tuple[str, int]) == ("a", 1)
     with pytest.raises(Malformed):
         CODEC.value(data, tuple[str, int])
 
 
-def test_a_type_that_is_made_anew_never_gets_the_hooks_of_another() -> None:
+def test_a_new_type_object_never_gets_the_hooks_of_another_type() -> None:
     """Hooks are found by the identity of a type, and Python gives the identity of a freed object to the next one."""
     codec = Codec({})
     for _ in range(MAX_HOOKS):
@@ -97,23 +96,21 @@ def test_a_type_that_is_made_anew_never_gets_the_hooks_of_another() -> None:
     st.binary(max_size=60)
     | st.recursive(st.none() | st.integers() | st.text(), st.lists).map(repr).map(str.encode)
 )
-def test_garbage_is_refused(garbage: bytes) -> None:
-    """As `Malformed`, and as nothing else."""
+def test_garbage_is_rejected_as_malformed(garbage: bytes) -> None:
     with pytest.raises(Malformed):
         CODEC.unpack(garbage, Message)
 
 
 @given(st.data())
-def test_a_frame_with_one_byte_changed_is_refused_or_another_message(data: st.DataObject) -> None:
-    """Never another exception."""
+def test_a_frame_with_one_byte_changed_decodes_or_is_malformed(data: st.DataObject) -> None:
+    """No other exception escapes."""
     frame = bytearray(CODEC.pack(AppendEntries(7, 1, 1, ENTRIES, 2), Message))
     frame[data.draw(st.integers(0, len(frame) - 1))] = data.draw(st.integers(0, 255))
     with suppress(Malformed):
         CODEC.unpack(bytes(frame), Message)
 
 
-def test_a_stranger_cannot_name_a_node_that_there_is_not() -> None:
-    """Names are those of the cluster."""
+def test_an_unknown_node_name_is_rejected() -> None:
     with pytest.raises(Malformed):
         CODEC.value("n4", Server)
     assert CODEC.value("n3", Server) == Server(3)
@@ -121,14 +118,14 @@ def test_a_stranger_cannot_name_a_node_that_there_is_not() -> None:
 
 
 def test_commands_are_bytes() -> None:
-    """Text would come back as something else."""
+    """A string would not round-trip."""
     codec = Codec({}, {Command: BYTES})
     with pytest.raises(Malformed, match="bytes expected"):
         codec.unpack(msgpack.packb("text"), Command)
 
 
-def test_the_state_of_the_store_survives() -> None:
-    """Every kind of answer that a session may have to repeat, too."""
+def test_the_state_of_the_store_round_trips() -> None:
+    """This includes the answers that sessions cache for retries."""
     state = machine.State()
     for serial, operation in enumerate(
         [op.Get("a"), op.Swap("a", None, b"1"), op.Delete("a"), op.Acquire("l", "me", 5)], 1

@@ -25,7 +25,7 @@ ROOT = Path(__file__).parents[2]
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """A command: its exit code, and what it prints."""
+    """Run a command, and return its exit code and output."""
     done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
     return done.exit_code, done.stdout + done.stderr
 
@@ -33,7 +33,7 @@ def run(*arguments: str, cluster: Path) -> tuple[int, str]:
 @pytest.mark.external
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="there is no systemd here")
 def test_systemd_accepts_the_unit(tmp_path: Path) -> None:
-    """Also if the folder has a name with letters that mean something to systemd."""
+    """The folder's name contains characters that are special to systemd."""
     make(tmp_path / "a $5 100% cluster", ["n1"], "store")
     code, unit = run("cluster", "unit", "n1", cluster=tmp_path / "a $5 100% cluster")
     assert code == 0
@@ -44,7 +44,7 @@ def test_systemd_accepts_the_unit(tmp_path: Path) -> None:
 
 
 def told(systemd: socket.socket, node: subprocess.Popen[str]) -> str:
-    """The next thing that a node tells systemd.  One that has ended says nothing more."""
+    """Return the node's next notification to systemd. Fail if the node has exited."""
     systemd.settimeout(1)
     while True:
         try:
@@ -54,7 +54,7 @@ def told(systemd: socket.socket, node: subprocess.Popen[str]) -> str:
 
 
 def test_the_command_of_the_unit_runs_the_node(tmp_path: Path) -> None:
-    """It tells systemd when it serves, that it is alive, and that it stops; and ends with 0."""
+    """The node sends READY, WATCHDOG and STOPPING to systemd, and exits with 0."""
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "causal-store")
     _, unit = run("cluster", "unit", "n1", cluster=folder)

@@ -1,4 +1,4 @@
-"""What nodes of the released version get from a leader whose log they cannot read."""
+"""What a leader sends to nodes of the released version that cannot decode its log."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ CHANGE: Any = Entry(1, members([ONE, THREE], [], 3, []))  # type: ignore[arg-typ
 
 @pytest.mark.parametrize("covered", [0, 2], ids=["entries", "snapshot"])
 @pytest.mark.parametrize("new", [TRANSACTION, CHANGE], ids=["transaction", "members"])
-def test_a_node_that_cannot_read_the_log_still_hears_its_leader(new: Any, covered: int) -> None:
-    """Otherwise it would depose one leader after the other.  Its answer asks for nothing."""
+def test_a_node_that_cannot_decode_the_log_still_gets_heartbeats(new: Any, covered: int) -> None:
+    """Otherwise it would depose one leader after another. Its reply does not trigger a resend."""
     log: Any = CompactedLog(EMPTY).__add__((FIRST, new)).compacted(covered)
     leader = evolve(PROTOCOL.boot(ONE), current_term=1, voted_for=ONE, role=Role.LEADER, log=log)
     everybody = Map({ONE: 1, TWO: 2, THREE: 2})
@@ -44,7 +44,7 @@ def test_a_node_that_cannot_read_the_log_still_hears_its_leader(new: Any, covere
     assert not [effect for effect in sends if isinstance(effect, Send)]
 
 
-def test_it_gets_the_entries_before_the_first_that_it_cannot_read() -> None:
+def test_an_old_node_gets_the_entries_before_the_first_that_it_cannot_decode() -> None:
     whole = AppendEntries(1, 0, 0, (FIRST, FIRST), 4)
     assert downgrade_message(whole) is whole
     assert downgrade_message(evolve(whole, entries=(FIRST, FIRST, TRANSACTION, FIRST))) == whole

@@ -1,4 +1,4 @@
-"""A leader may send new entries before they are on its disk, if it does not count itself among those that have them."""
+"""A leader may send new entries before it has written them, provided that it does not count itself as having them."""
 
 from __future__ import annotations
 
@@ -29,34 +29,34 @@ BEAT = Timeout(Timer.HEARTBEAT)
 
 
 def test_leaders_that_send_early_lose_nothing() -> None:
-    """In any order of messages, crashes and writes within the bounds."""
+    """The model checker tries every order of messages, crashes and writes within the bounds."""
     result = check(RaftEarlyEntries())
     assert result.holds, result
 
 
 def test_a_leader_that_counts_itself_too_early_loses_a_committed_entry() -> None:
-    """So the model would show a mistake."""
+    """This shows that the model can catch such a bug."""
     result = check(RaftCountsUnwritten())
     assert [one.name for one in result.violated] == ["committed_entries_are_safe"]
 
 
 def written_together(parts: Parts, *events: Any) -> Batch:
-    """What a server writes at once after some events."""
+    """Handle some events, and return the batch of steps that the server would persist in one write."""
     batch = parts.node.handle([Input("", event, Client()) for event in events])
     parts.node.handle(parts.service.before_write(batch), batch=batch)
     return batch
 
 
-def test_new_entries_leave_early() -> None:
-    """With the heartbeat that follows the requests, also if answers to earlier entries come with them."""
+def test_new_entries_are_sent_before_the_write() -> None:
+    """They go with the heartbeat after the requests, even if the batch also has replies to earlier entries."""
     parts = leading(10)
     batch = written_together(parts, Receive(THREE, AppendReply(1, True, 1)), Request(WRITE), Request(WRITE))
     assert [step.event for step in early_steps(batch)] == [BEAT]
     assert early_steps(batch)[0] is batch.steps[-1]
 
 
-def test_whoever_is_elected_writes_its_vote_first() -> None:
-    """Its entries say that it leads this term."""
+def test_a_new_leader_writes_its_vote_before_it_sends_entries() -> None:
+    """Its entries would claim that it leads this term."""
     parts = started(ONE)
     due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
     batch = written_together(parts, Receive(TWO, VoteReply(1, granted=True)), BEAT)
@@ -64,15 +64,15 @@ def test_whoever_is_elected_writes_its_vote_first() -> None:
     assert early_steps(batch) == ()
 
 
-def test_whoever_does_not_lead_any_more_sends_nothing_early() -> None:
-    """The term is another one, which is not written yet."""
+def test_a_deposed_leader_sends_nothing_early() -> None:
+    """Its new term is not on disk yet."""
     parts = leading(10)
     batch = written_together(parts, Request(WRITE), BEAT, Receive(TWO, AppendEntries(2, 0, 0, (), 0)))
     assert early_steps(batch) == ()
 
 
 def test_a_new_snapshot_is_written_first() -> None:
-    """Though it holds committed entries alone."""
+    """This holds even though the snapshot contains only committed entries."""
     parts = leading(2)
     due(parts, Request(WRITE), Request(WRITE))
     for other in (TWO, THREE):
@@ -81,8 +81,8 @@ def test_a_new_snapshot_is_written_first() -> None:
     assert early_steps(batch) == ()
 
 
-def test_whoever_votes_alone_writes_what_it_commits() -> None:
-    """Those that learn from it would take an entry for committed that a crash may take away."""
+def test_a_sole_voter_sends_nothing_early() -> None:
+    """Learners would treat an entry as committed that a crash could still undo."""
     parts = store_parts(ONE, with_store_log(StoreServer)(nodes=1))
     due(parts, *[input_.event for input_ in parts.service.start(parts.node, {})])
     due(parts, Timeout(Timer.ELECTION))
@@ -91,8 +91,8 @@ def test_whoever_votes_alone_writes_what_it_commits() -> None:
     assert early_steps(batch) == ()
 
 
-def test_a_journal_explains_what_a_leader_has_sent_and_lost(tmp_path: Path) -> None:
-    """The leader crashes before its disk has the new entry, and the others go on with that."""
+def test_journals_validate_when_a_leader_loses_an_entry_that_it_has_sent(tmp_path: Path) -> None:
+    """The leader crashes before the new entry is on its disk, and the others keep the entry."""
 
     async def live() -> None:
         hosts, write_ends = Hosts(tmp_path), Event()
@@ -136,7 +136,7 @@ def test_a_journal_explains_what_a_leader_has_sent_and_lost(tmp_path: Path) -> N
 
 
 def test_clients_are_answered_during_the_next_write() -> None:
-    """If their requests are committed, which needs nothing of that write."""
+    """Requests that are already committed do not depend on that write."""
     parts, client = leading(10), Client()
     due(parts, Request(WRITE), client=client)
     batch = written_together(parts, Receive(TWO, AppendReply(1, True, 2)), Request(WRITE))
@@ -147,8 +147,8 @@ def test_clients_are_answered_during_the_next_write() -> None:
     assert len(client.heard) == 1
 
 
-def test_whoever_votes_alone_answers_after_its_write() -> None:
-    """A crash during the write may take the request back."""
+def test_a_sole_voter_answers_only_after_its_write() -> None:
+    """A crash during the write could undo the request."""
     parts, client = store_parts(ONE, with_store_log(StoreServer)(nodes=1)), Client()
     due(parts, *[input_.event for input_ in parts.service.start(parts.node, {})])
     due(parts, Timeout(Timer.ELECTION))
@@ -161,8 +161,8 @@ def test_whoever_votes_alone_answers_after_its_write() -> None:
     assert len(client.heard) == 1
 
 
-def test_nothing_leaves_early_that_the_journal_lacks(tmp_path: Path) -> None:
-    """On a full disk neither the journal nor the data get the step, and nobody could tell who has sent its messages."""
+def test_nothing_is_sent_early_unless_the_journal_has_the_step(tmp_path: Path) -> None:
+    """On a full disk the step would be recorded nowhere, so its messages would have no known sender."""
     parts = leading(1000)
     journal = Journal(tmp_path, parts_of("n1").script(), "store", "n1", NODES, most=20_000)
     journal.starts({}, {})

@@ -1,4 +1,4 @@
-"""Keys that expire: at one place of the log for everybody, not too early, and also when nobody writes."""
+"""Keys with a lease expire at the same log index on every node, never early, and even if no client writes."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def leased(key: str, lease_ms: int, value: bytes = b"") -> op.Transact:
 
 
 def after(*requests: tuple[int, op.Operation], clock: int = 0) -> machine.State:
-    """The state after some requests, each with the reading of a clock."""
+    """Return the state after some requests, each paired with a clock reading."""
     state = machine.State()
     for read_ms, operation in requests:
         state, _ = machine.apply(state, op.Request(operation, read_ms, clock=clock))
@@ -36,7 +36,7 @@ def after(*requests: tuple[int, op.Operation], clock: int = 0) -> machine.State:
 
 
 def test_a_key_expires_with_the_first_request_after_its_lease() -> None:
-    """Whatever that asks for; the deletion has a revision, and leaves nothing behind."""
+    """Any request triggers the expiry. The deletion gets its own revision, and frees all of the key's space."""
     written = (30, leased("a", 170)), (40, op.Put("b", b""))
     assert set(after(*written, (199, op.Get("a"))).entries) == {"a", "b"}
     state = after(*written, (200, op.Get("a")))
@@ -68,7 +68,7 @@ def test_a_condition_does_not_see_an_expired_key() -> None:
 
 
 def test_time_between_two_leaders_does_not_count() -> None:
-    """Their clocks are not compared."""
+    """The clocks of different leaders are never compared."""
     state = after((0, leased("a", 100)), clock=1)
     for clock, read_ms, there in ((2, 10**9, True), (2, 10**9 + 99, True), (2, 10**9 + 100, False)):
         state, _ = machine.apply(state, op.Request(op.Get(""), read_ms, clock=clock))
@@ -81,8 +81,8 @@ Step = tuple[int, str, int]
 @given(
     st.lists(st.tuples(st.integers(0, 500), st.sampled_from("abc"), st.sampled_from([0, 1, 99, 100, 250])))
 )
-def test_keys_are_there_for_their_lease_and_little_longer(steps: list[Step]) -> None:
-    """And both tables of leases always say the same."""
+def test_a_key_lives_for_its_lease_and_at_most_one_tick_longer(steps: list[Step]) -> None:
+    """The two indexes of leases, `ends` and `due`, always agree."""
     state, now_ms = machine.State(), 0
     ends: dict[str, float] = {}
     for passed, key, lease_ms in steps:
@@ -97,8 +97,8 @@ def test_keys_are_there_for_their_lease_and_little_longer(steps: list[Step]) -> 
         assert set(state.ends) <= set(state.entries)
 
 
-def test_the_log_hears_of_the_time_when_a_lease_is_over() -> None:
-    """And of a clock that it does not know; otherwise nothing is written."""
+def test_the_leader_logs_the_time_when_a_lease_is_due() -> None:
+    """It also does so if the log has no reading of its clock yet. Otherwise it writes nothing."""
     assert wait_ms(after((5, op.Put("a", b""))), 0, 10) is None
     state = after((1030, leased("a", 170)), clock=7)
     assert [wait_ms(state, 7, read_ms) for read_ms in (1030, 1100, 1230, 5000)] == [200, 130, 0, 0]
@@ -116,8 +116,7 @@ class Silent:
         """Steps are taken."""
 
 
-def test_a_key_expires_though_nobody_writes() -> None:
-    """On all nodes, and after a change of leader as well."""
+def test_a_key_expires_on_all_nodes_without_client_writes() -> None:
     subject, chance = SimulatedStore(), Random(1)
     cluster = Cluster(subject.parts, subject.nodes, subject.pace(chance), NONE, chance, Silent())
     cluster.start([])
@@ -130,8 +129,8 @@ def test_a_key_expires_though_nobody_writes() -> None:
     assert all("k" not in state().entries for state in states)
 
 
-def test_clients_see_an_expired_key_that_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Reads of one key still find what transactions and conditions do not."""
+def test_the_history_check_catches_a_read_of_an_expired_key(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With the seeded bug, a plain read still finds a key that transactions no longer see."""
     right, old = machine.Machine.expire_keys, dict[str, op.Entry]()
 
     def without_expired(rules: machine.Machine, state: machine.State, before_ms: int) -> machine.State:

@@ -1,4 +1,4 @@
-"""Real processes: a store is exported while it runs, and a new cluster goes on with what it had."""
+"""A store of real processes is exported while it runs, and a new cluster continues from the export."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ NODES = ("n1", "n2", "n3")
 
 
 def run(*arguments: str) -> tuple[int, str]:
-    """A command: its exit code, and what it prints."""
+    """Run a command, and return its exit code and output."""
     done = CliRunner().invoke(group, arguments, prog_name="quorate")
     return done.exit_code, done.stdout + done.stderr
 
@@ -40,14 +40,14 @@ def start(folder: Path, *names: str) -> None:
 
 @pytest.fixture
 def folders(tmp_path: Path) -> Iterator[Path]:
-    """A folder for clusters, whose nodes end with the test."""
+    """A folder for clusters. Their nodes are stopped when the test ends."""
     yield tmp_path
     for file in tmp_path.glob("*/cluster.toml"):
         local.stop(file.parent, [*settings.read(file.parent).nodes])
 
 
-def test_a_store_is_exported_while_it_runs(folders: Path) -> None:
-    """A node alone is enough, and an export of an export as well."""
+def test_a_running_store_can_be_exported(folders: Path) -> None:
+    """A single node is enough. A cluster that was created from an export can be exported again."""
     old, new, file = folders / "old", folders / "new", str(folders / "file")
     make(old, ["n1"], "store")
     start(old, "n1")
@@ -63,8 +63,8 @@ def test_a_store_is_exported_while_it_runs(folders: Path) -> None:
     assert read(file).state.entries["key"] == Entry(b"value", revision)
 
 
-def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
-    """With the same clients; a node that has lost its first data does not start, and the others go on."""
+def test_a_new_cluster_continues_where_the_old_one_stopped(folders: Path) -> None:
+    """Old clients keep working. A node that has lost its initial data does not start, and the others carry on."""
     old, new, file = folders / "old", folders / "new", str(folders / "file")
     make(old, NODES, "store")
     start(old)
@@ -73,7 +73,7 @@ def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
         client.add("counter", 5)
         token = client.acquire("lock", "ann", 600_000).json()["token"]
         (session,) = client._idle_sessions.get()
-    for node in NODES:  # most of them have to send it on
+    for node in NODES:  # the followers have to redirect
         with Client(old) as anybody, (folders / node).open("wb") as out:
             anybody._order.sort(key=lambda url, node=node: url != anybody.urls[node])  # type: ignore[misc]
             assert fetch(anybody, out)["counts"] == {"entries": 1, "counters": 1, "locks": 1, "sessions": 1}
@@ -100,8 +100,8 @@ def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
         assert client.add("counter", 1).json()["value"] == 6
 
 
-def test_without_a_majority_it_says_what_to_do(folders: Path) -> None:
-    """And leaves no file."""
+def test_an_export_without_a_majority_fails_with_advice(folders: Path) -> None:
+    """No file is left behind."""
     make(folders / "old", NODES, "store")
     start(folders / "old", "n1")
     code, told = run("cluster", "export", "--cluster", str(folders / "old"), str(folders / "file"))
@@ -111,8 +111,7 @@ def test_without_a_majority_it_says_what_to_do(folders: Path) -> None:
 
 
 @pytest.mark.parametrize("service", ["two-phase-bank", "failure-detector"])
-def test_other_services_are_refused_with_what_to_do(service: str, tmp_path: Path) -> None:
-    """Both ways."""
+def test_other_services_refuse_export_and_import_with_advice(service: str, tmp_path: Path) -> None:
     make(tmp_path / "old", NODES, service)
     code, told = run("cluster", "export", "--cluster", str(tmp_path / "old"), str(tmp_path / "file"))
     assert (code, "copy the whole folder of the cluster" in " ".join(told.split())) == (2, True)
@@ -148,8 +147,8 @@ class Broken:
         return Unanswered(why, done=done, runs="2 of 3 nodes run")
 
 
-def test_a_node_that_stops_meanwhile_is_replaced_by_another(tmp_path: Path) -> None:
-    """The file then has the answer of that one alone."""
+def test_an_export_fails_over_if_its_node_stops(tmp_path: Path) -> None:
+    """The file then contains only the data from the node that finished."""
     with (tmp_path / "file").open("wb") as out:
         assert fetch(Broken(2), out)["cluster"] == "that"  # type: ignore[arg-type]
     assert read(str(tmp_path / "file")).state == State()
@@ -157,8 +156,8 @@ def test_a_node_that_stops_meanwhile_is_replaced_by_another(tmp_path: Path) -> N
         fetch(Broken(99), out)  # type: ignore[arg-type]
 
 
-def test_nodes_of_an_earlier_version_are_told_from_others() -> None:
-    """They have no such route."""
+def test_an_export_from_an_earlier_version_fails_with_the_cause() -> None:
+    """Those nodes have no export route."""
     answer = httpx.Response(404, content=json.dumps({"error": "there is nothing at this path"}))
     client: Any = Broken(0)
     client.persist = lambda *_, **__: answer

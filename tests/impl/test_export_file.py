@@ -1,4 +1,4 @@
-"""A file with the state of a store has all of it, and anything else is refused with what to do."""
+"""An export file holds the whole state of a store, and any other file is rejected with advice."""
 
 from __future__ import annotations
 
@@ -56,12 +56,12 @@ STATE = after(
 
 
 def exported(state: machine.State = STATE) -> bytes:
-    """A file."""
+    """Return the contents of an export file for a state."""
     return b"".join(lines(state, build_header(state, {"cluster": "that"})))
 
 
 def test_a_file_has_the_whole_state(tmp_path: Path) -> None:
-    """Also texts that are no lines, bytes that are no text, and every kind of answer that sessions remember."""
+    """This includes strings with line breaks, binary values, and each type of answer that sessions cache."""
     assert len({type(session.answer) for session in STATE.sessions.content.values()}) >= 7
     for state in (STATE, machine.State()):
         (tmp_path / "file").write_bytes(exported(state))
@@ -70,31 +70,31 @@ def test_a_file_has_the_whole_state(tmp_path: Path) -> None:
         assert found.head["cluster"] == "that"
 
 
-def test_people_can_read_a_line_for_each_item() -> None:
-    """With the names that the commands have."""
+def test_each_item_is_one_readable_json_line() -> None:
+    """The field names are those that the commands use."""
     found = [json.loads(line) for line in exported().splitlines()]
     assert {"entry": "a", "value": "", "revision": 21} in found
     assert {"counter": "counter", "value": -(1 << 62)} in found
     assert found[0]["counts"] == {"entries": 5, "counters": 1, "locks": 1, "sessions": 20}
 
 
-def test_each_table_has_a_word_of_its_own() -> None:
-    """Which is no field of its items, since both stand in one line."""
+def test_each_table_has_its_own_tag() -> None:
+    """The tag must differ from the field names of the table's items, since they share a JSON object."""
     assert {items.table for items in ITEMS.values()} == {*TABLES}
     for word, items in ITEMS.items():
         if has(items.value_type):
             assert word not in {field.name for field in fields(items.value_type)}
 
 
-def test_what_was_not_used_is_not_written() -> None:
-    """So a version that lacks a field reads the rest."""
+def test_unused_fields_are_omitted() -> None:
+    """A version that does not know such a field can then still read the file."""
     (session,) = (line for line in exported(after(sessions=1)).splitlines() if line.startswith(b'{"session"'))
     assert b"digest" not in session
 
 
 @pytest.mark.parametrize("pack", [gzip.compress, bz2.compress, lzma.compress])
-def test_a_compressed_file_is_read_as_well(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
-    """And if it is damaged, that is said."""
+def test_a_compressed_file_can_be_read(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
+    """A truncated one is reported as damaged."""
     (tmp_path / "file").write_bytes(pack(exported()))
     assert read(str(tmp_path / "file")).state == STATE
     (tmp_path / "file").write_bytes(pack(exported())[:-20])
@@ -102,7 +102,7 @@ def test_a_compressed_file_is_read_as_well(pack: Callable[[bytes], bytes], tmp_p
         read(str(tmp_path / "file"))
 
 
-def test_standard_input_and_pipes_are_read_as_well(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_standard_input_and_pipes_can_be_read(monkeypatch: pytest.MonkeyPatch) -> None:
     """As in `--from <(ssh backups cat monday.jsonl)`."""
     monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(exported())))
     assert read("-").state == STATE
@@ -114,7 +114,7 @@ def test_standard_input_and_pipes_are_read_as_well(monkeypatch: pytest.MonkeyPat
 
 
 def signed(text: bytes) -> bytes:
-    """Lines with the checksum that fits them."""
+    """Append a valid checksum line."""
     from hashlib import sha256
 
     return text + last_line(sha256(text).hexdigest())
@@ -152,8 +152,7 @@ BAD = {
 
 
 @pytest.mark.parametrize("name", BAD)
-def test_a_bad_file_is_refused_with_what_to_do(name: str, tmp_path: Path) -> None:
-    """By what is wrong with it."""
+def test_a_bad_file_is_rejected_with_the_cause_and_advice(name: str, tmp_path: Path) -> None:
     content, code, why = BAD[name]
     (tmp_path / "file").write_bytes(content)
     with pytest.raises(CallError, match=why) as refused:
@@ -162,14 +161,14 @@ def test_a_bad_file_is_refused_with_what_to_do(name: str, tmp_path: Path) -> Non
     assert refused.value.problem.instead
 
 
-def test_a_file_that_is_not_there_is_refused(tmp_path: Path) -> None:
+def test_an_unreadable_path_is_rejected(tmp_path: Path) -> None:
     for file in (tmp_path / "none", tmp_path):
         with pytest.raises(CallError, match="cannot be read"):
             read(str(file))
 
 
 def harmed(content: bytes, chance: Random) -> bytes:
-    """A file with some damage."""
+    """Return the contents with random damage."""
     place, end = sorted(chance.randrange(len(content)) for _ in range(2))
     others = bytes(chance.randrange(256) for _ in range(chance.randrange(1, 9)))
     return chance.choice(
@@ -187,7 +186,7 @@ def harmed(content: bytes, chance: Random) -> bytes:
 
 @pytest.mark.parametrize("resigned", [False, True])
 def test_no_damage_goes_unnoticed(resigned: bool, tmp_path: Path) -> None:
-    """A file is read as it was, or refused; also where the checksum fits, as in a file of a program with a fault."""
+    """A damaged file is rejected or reads as the original. With a recomputed checksum, it still causes no crash."""
     chance, refused = Random(7), 0
     for _ in range(300):
         content = signed(harmed(WHOLE, chance)) if resigned else harmed(EXPORTED, chance)
@@ -207,8 +206,8 @@ def write_half(file: Path, error: type[BaseException]) -> None:
         raise error
 
 
-def test_a_file_is_written_whole_or_not_at_all(tmp_path: Path) -> None:
-    """Whatever ends the command, the old file stays, and nothing lies beside it."""
+def test_a_file_is_written_atomically(tmp_path: Path) -> None:
+    """If the export fails or is interrupted, the old file stays and no temporary file is left."""
     file = tmp_path / "file"
     file.write_bytes(b"old")
     for error in (KeyboardInterrupt, RuntimeError):
@@ -221,16 +220,16 @@ def test_a_file_is_written_whole_or_not_at_all(tmp_path: Path) -> None:
     assert (read(str(file)).state, [*tmp_path.iterdir()]) == (STATE, [file])
 
 
-def test_a_copy_that_ends_early_is_noticed() -> None:
-    """The node may have stopped."""
+def test_an_incomplete_download_is_detected() -> None:
+    """The node may have stopped while it was sending."""
     pieces = [*EXPORTED.splitlines(keepends=True)]
     assert copy(pieces, io.BytesIO())
     assert not copy(pieces[:-1], io.BytesIO())
     assert not copy([*pieces[:3], *pieces[4:]], io.BytesIO())
 
 
-def test_a_file_that_exists_is_replaced_only_by_force(tmp_path: Path) -> None:
-    """A folder is never replaced, and a missing one is named."""
+def test_an_existing_file_is_replaced_only_with_force(tmp_path: Path) -> None:
+    """A folder is never replaced, and a missing parent folder is reported."""
     file = tmp_path / "file"
     check_new(file, force=False)
     file.touch()

@@ -1,4 +1,4 @@
-"""A node that sends its whole state answers others meanwhile, and the state is not older than the request."""
+"""A node keeps serving while it streams an export, and the export is at least as recent as the request."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ ENTRIES = Table([(f"key {number}", op.Entry(b"x" * 500, number)) for number in r
 LARGE = machine.State(revision=1000, size=540_000, entries=ENTRIES)
 
 
-def test_others_have_their_turn_after_each_piece() -> None:
-    """And no piece is long."""
+def test_other_tasks_run_after_each_chunk() -> None:
+    """Every chunk is also small."""
 
     async def run() -> None:
         turns = 0
@@ -65,8 +65,8 @@ class Store:
 
 
 @pytest.mark.parametrize("released", [(), ("n2",)], ids=["alike", "with an earlier version"])
-def test_the_state_has_all_writes_that_were_answered_before(released: tuple[str, ...]) -> None:
-    """Also while nodes are upgraded one by one."""
+def test_an_export_has_all_writes_that_were_acknowledged_before_it(released: tuple[str, ...]) -> None:
+    """This also holds during a rolling upgrade."""
 
     async def run() -> bytes:
         store: Any = Store(*released)

@@ -1,4 +1,4 @@
-"""Nodes that begin with the same snapshot are a cluster of Raft, and no number of the old cluster comes again."""
+"""Nodes that are seeded with the same snapshot form a valid Raft cluster, which reuses no revision of the old one."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def did(state: machine.State, operation: op.Operation, session: int = 0, serial:
 
 
 def old_state() -> machine.State:
-    """A store with something of each kind."""
+    """Return a store with a session, a key, a counter and a lock."""
     state, opened = did(machine.State(), op.Open())
     state, _ = did(state, op.Put("key", b"value"), opened.session, 1)
     state, _ = did(state, op.Add("counter", 5))
@@ -53,8 +53,8 @@ def old_state() -> machine.State:
     return state  # type: ignore[no-any-return]
 
 
-def test_the_beginning_is_a_state_that_raft_reaches() -> None:
-    """By its own steps: an election, the first entry of the leader, which brings the state, and compaction everywhere."""
+def test_the_seeded_state_is_reachable_in_raft() -> None:
+    """Raft reaches it by an election, a first entry that installs the state, and compaction on every node."""
     state = old_state()
     servers = {Server(number): parts_of(name).node for number, name in enumerate(NODES, 1)}
     queue: deque[tuple[Any, Any]] = deque()
@@ -88,14 +88,14 @@ def test_the_beginning_is_a_state_that_raft_reaches() -> None:
         )
 
 
-def test_revisions_go_on_beyond_all_that_there_can_have_been(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Those of the old cluster, and those of other new clusters with the same state."""
+def test_revisions_skip_past_any_that_may_have_been_issued(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The old cluster may have issued more, and so may other clusters that were seeded from the same export."""
     now = 1_800_000_000_000_000
     state = old_state()
     monkeypatch.setattr("time.time_ns", lambda: now * 1000)
     first = skip_revisions(state)
     assert first.revision >= state.revision + MIN_GAP
-    assert evolve(first, revision=state.revision) == state  # all else is as it was
+    assert evolve(first, revision=state.revision) == state  # nothing else has changed
     now += 3_600_000_000
     in_an_hour = 3600 * 100_000  # more writes than a store can do
     assert skip_revisions(state).revision > first.revision + in_an_hour
@@ -103,7 +103,7 @@ def test_revisions_go_on_beyond_all_that_there_can_have_been(monkeypatch: pytest
 
 
 def test_two_clusters_with_the_same_state_have_no_revision_in_common() -> None:
-    """Also if the old cluster has begun with an export itself, a moment ago, so that its revisions are near the time."""
+    """This holds even if the old cluster was itself just seeded, so that its revisions are close to the clock."""
     now = 1_800_000_000_000_000
     revision = next_revision(5, now) + 1000
     minute = 60_000_000
@@ -115,8 +115,8 @@ def test_two_clusters_with_the_same_state_have_no_revision_in_common() -> None:
 
 
 @pytest.mark.parametrize("now_us", [0, 1_800_000_000_000_000, 1 << 60], ids=["1970", "today", "far"])
-def test_numbers_stay_exact_in_all_languages(now_us: int) -> None:
-    """After a thousand imports, each of an export of the last a moment later, whatever the clock says."""
+def test_revisions_stay_exact_as_json_numbers(now_us: int) -> None:
+    """This holds after a thousand export and import cycles in quick succession, whatever the clock says."""
     revision = 0
     for _ in range(1000):
         later = next_revision(revision, now_us)
@@ -126,7 +126,7 @@ def test_numbers_stay_exact_in_all_languages(now_us: int) -> None:
 
 
 async def asked(hosts: Hosts, leader: str, operation: op.Operation, session: int = 0, serial: int = 0) -> Any:
-    """The answer of a store to an operation."""
+    """Submit an operation to the leader, and return the answer."""
     command = encode_command(operation, read_ms=0, clock=0, session=session, serial=serial)
     answer = asyncio.create_task(submit_and_wait(hosts.up[leader], "", command))
     while not (await asyncio.wait({answer}, timeout=0.02))[0]:
@@ -135,13 +135,13 @@ async def asked(hosts: Hosts, leader: str, operation: op.Operation, session: int
 
 
 def begun_in(folder: Path, state: machine.State) -> Path:
-    """A new cluster with a state."""
+    """Create a cluster that is seeded with a state."""
     make(folder, NODES, "store", begin=lambda cluster: seed_nodes(folder, cluster, state))
     return folder
 
 
-def test_old_clients_go_on(tmp_path: Path) -> None:
-    """With their sessions, the revisions that they know, and their locks."""
+def test_clients_of_the_old_cluster_keep_working(tmp_path: Path) -> None:
+    """Their sessions, revisions and locks stay valid."""
 
     async def run() -> None:
         state = skip_revisions(old_state())
@@ -164,8 +164,8 @@ def test_old_clients_go_on(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("late", ["as it was made", "empty"])
-def test_a_node_that_starts_late_gets_what_it_lacks(late: str, tmp_path: Path) -> None:
-    """Also if somebody has made its folder anew; it is not elected before."""
+def test_a_node_that_starts_late_catches_up(late: str, tmp_path: Path) -> None:
+    """This also works if its database was deleted. It is not elected before it has caught up."""
 
     async def run() -> None:
         folder = begun_in(tmp_path / "new", old_state())
@@ -180,7 +180,7 @@ def test_a_node_that_starts_late_gets_what_it_lacks(late: str, tmp_path: Path) -
         hosts.fires("n3", Timer.ELECTION)
         await asked(hosts, "n1", op.Add("counter", 1))
         while hosts.up["n3"].service.applied != hosts.up["n1"].service.applied:  # type: ignore[attr-defined]
-            hosts.fires("n1", Timer.HEARTBEAT)  # it also tells what is committed
+            hosts.fires("n1", Timer.HEARTBEAT)  # also carries the commit index
             await asyncio.sleep(0.01)
         assert hosts.state("n3").covered
         await hosts.stop(*NODES)
@@ -191,7 +191,7 @@ def test_a_node_that_starts_late_gets_what_it_lacks(late: str, tmp_path: Path) -
 def test_nothing_is_left_if_the_data_cannot_be_written(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Half a cluster would be in the way of the next attempt."""
+    """A half-created cluster would block the next attempt."""
     monkeypatch.setattr(first_snapshot, "records", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         begun_in(tmp_path / "new", old_state())

@@ -1,4 +1,4 @@
-"""Frames: long messages travel in pieces, others pass between them, and whatever else arrives does no harm."""
+"""Framing: long messages are sent in chunks, short ones pass between the chunks, and bad input is rejected."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ async def written(*between: bytes) -> list[bytes]:
 
 
 async def read(sent: Sequence[bytes]) -> tuple[list[tuple[FrameType, bytes]], int]:
-    """What a node reads, and how many signs of life it gets."""
+    """Read the frames, and return the messages and the number of liveness signals."""
     stream, signs = asyncio.StreamReader(), 0
 
     def alive() -> None:
@@ -76,8 +76,8 @@ async def read(sent: Sequence[bytes]) -> tuple[list[tuple[FrameType, bytes]], in
         return found, signs
 
 
-def test_short_messages_pass_between_the_pieces_of_a_long_one() -> None:
-    """They arrive first.  Each piece is a sign of life."""
+def test_short_messages_pass_between_the_chunks_of_a_long_one() -> None:
+    """The short ones arrive first. Each chunk counts as a sign that the peer is alive."""
 
     async def talk() -> None:
         sent = await written(b"vote", b"heartbeat")
@@ -90,12 +90,12 @@ def test_short_messages_pass_between_the_pieces_of_a_long_one() -> None:
 
 
 def piece(data: bytes) -> bytes:
-    """One piece."""
+    """Build the frame of one chunk."""
     return header(len(data), FrameType.PIECE) + data
 
 
 def end(length: int = 0) -> bytes:
-    """The end of a message, with a checksum that fits nothing else than nothing."""
+    """Build the end frame of a message, with the checksum of empty data."""
     return header(2 * HEADER, FrameType.END) + length.to_bytes(HEADER, "big") + bytes(HEADER)
 
 
@@ -115,8 +115,7 @@ DAMAGES: dict[str, Callable[[list[bytes]], list[bytes]]] = {
 
 
 @pytest.mark.parametrize("name", DAMAGES)
-def test_what_does_not_fit_together_is_no_message(name: str) -> None:
-    """The connection is dropped."""
+def test_inconsistent_chunks_are_malformed(name: str) -> None:
 
     async def talk() -> None:
         with pytest.raises(Malformed):
@@ -125,16 +124,15 @@ def test_what_does_not_fit_together_is_no_message(name: str) -> None:
     asyncio.run(talk())
 
 
-def test_pieces_come_to_an_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A message in pieces is no longer than one in a single frame."""
+def test_a_chunked_message_has_the_same_size_limit_as_a_single_frame(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(frames, "MAX_FRAME", 3 * CHUNK_BYTES)
     asyncio.run(read([piece(bytes(CHUNK_BYTES))] * 3))
     with pytest.raises(Malformed, match="received a message of more than"):
         asyncio.run(read([piece(bytes(CHUNK_BYTES))] * 4))
 
 
-def test_whatever_comes_is_read_or_refused() -> None:
-    """Frames are lost, repeated, exchanged, cut off and changed.  No long message is read that was not sent."""
+def test_a_damaged_stream_never_yields_a_corrupt_long_message() -> None:
+    """Frames are dropped, duplicated, reordered, truncated and altered at random."""
 
     async def talk(chance: Random) -> None:
         sent = await written(b"vote")
@@ -168,8 +166,8 @@ def test_whatever_comes_is_read_or_refused() -> None:
     asyncio.run(talk_often())
 
 
-def test_released_versions_get_one_frame() -> None:
-    """And nothing else meanwhile."""
+def test_released_versions_get_a_long_message_in_one_frame() -> None:
+    """No other message can be sent until it is finished."""
 
     async def talk() -> None:
         wire = Wire()

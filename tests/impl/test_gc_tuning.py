@@ -1,4 +1,4 @@
-"""The collector does not look through the same large store again and again, and ended connections are freed all the same."""
+"""The garbage collector does not rescan a large store on every collection, yet closed connections are still freed."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class Cycle:
 
 @pytest.fixture
 def pauses():
-    """Short pauses in a process that collects only when it is told to."""
+    """Install `ShortPauses` with automatic collection turned off."""
     thresholds, pauses = gc.get_threshold(), ShortPauses()
     pauses.install()
     gc.disable()
@@ -41,7 +41,7 @@ def test_only_a_slow_collection_freezes_its_survivors(pauses, monkeypatch, pause
 
 
 @pytest.mark.parametrize("while_open", [SLOW, QUICK], ids=["frozen while open", "frozen afterwards"])
-def test_few_ended_connections_stay_frozen(pauses, monkeypatch, while_open):
+def test_few_closed_connections_stay_frozen(pauses, monkeypatch, while_open):
     monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 3)
     ended, most = WeakSet(), 0
     for _ in range(10):
@@ -57,7 +57,7 @@ def test_few_ended_connections_stay_frozen(pauses, monkeypatch, while_open):
     assert 3 <= most <= 4
 
 
-def test_short_connections_thaw_nothing(pauses, monkeypatch):
+def test_short_connections_cause_no_unfreeze(pauses, monkeypatch):
     monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 3)
     monkeypatch.setattr(gc_tuning, "PAUSE_S", SLOW)
     monkeypatch.setattr(gc, "unfreeze", lambda thaw=gc.unfreeze: thawed.append(thaw()))

@@ -1,4 +1,4 @@
-"""A leader that is told to stop hands over, also while it has much to do."""
+"""A leader that is asked to stop transfers leadership, even when it is overloaded."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from specs.consensus.raft.server import AppendReply, Role
 from tests.impl.hosts import NODES, Hosts
 
 
-def test_a_leader_without_room_for_a_request_hands_over(
+def test_a_leader_with_a_full_inbox_transfers_leadership(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It waits until there is room, and the stop goes on in good order."""
+    """It waits for room in the inbox, so that the shutdown stays graceful."""
     monkeypatch.setattr(host, "MAX_WAITING", 1)
     monkeypatch.setattr(server, "TRANSFER_TIMEOUT_S", 60)
 
@@ -34,8 +34,8 @@ def test_a_leader_without_room_for_a_request_hands_over(
     assert asyncio.run(hand_over()) in (["n2"], ["n3"])
 
 
-def test_a_leader_that_only_hands_over_still_serves_those_who_watch(tmp_path: Path) -> None:
-    """Before it is removed it hands over, and it stays if it is not removed after all."""
+def test_a_leadership_transfer_does_not_end_watches(tmp_path: Path) -> None:
+    """A leader transfers leadership before it is removed, and keeps running if the removal does not happen."""
 
     async def ended() -> list[bool]:
         cluster = Hosts(tmp_path)

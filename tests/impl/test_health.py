@@ -1,4 +1,4 @@
-"""Whether a node can answer clients, who leads, and what the log says of both."""
+"""Health checks: whether a node can serve clients, which node leads, and how both are logged."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.impl.test_web import asked
 
 
 def test_a_node_is_ready_while_it_leads_or_hears_a_leader(tmp_path: Path) -> None:
-    """A leader that hears nobody steps down, and is not ready either."""
+    """A leader that hears from no follower steps down, and is then not ready either."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -38,11 +38,11 @@ def test_a_node_is_ready_while_it_leads_or_hears_a_leader(tmp_path: Path) -> Non
         await hosts.until(lambda: not any(vitals(name).trouble for name in NODES))
         assert [vitals(name).leads for name in NODES] == [True, False, False]
         await hosts.stop("n3")
-        hosts.fires("n2", Timer.ELECTION)  # it has heard nothing for long
+        hosts.fires("n2", Timer.ELECTION)  # as after a long silence
         await hosts.until(lambda: vitals("n2").trouble == "there is no leader")
         await hosts.stop("n2")
         assert vitals("n1").leads
-        for _ in range(2):  # the first time there are answers from before
+        for _ in range(2):  # the first check still sees earlier replies
             hosts.fires("n1", Timer.ELECTION)
         await hosts.until(lambda: vitals("n1").trouble == "there is no leader")
         assert (vitals("n1").leads, vitals("n1").has_leader) == (False, False)
@@ -51,8 +51,8 @@ def test_a_node_is_ready_while_it_leads_or_hears_a_leader(tmp_path: Path) -> Non
     asyncio.run(live())
 
 
-def test_each_change_of_leader_has_one_line() -> None:
-    """However many steps are taken meanwhile; a leader that is silent for a moment is the same."""
+def test_each_change_of_leader_is_logged_once() -> None:
+    """A leader that is briefly silent does not count as a change."""
     lines: list[str] = []
 
     def log(event: str, /, *, level: str = "info", **details: Any) -> None:
@@ -85,7 +85,7 @@ def test_each_change_of_leader_has_one_line() -> None:
 
 
 def checked(path: str, vitals: Vitals, write_began: float | None = None, **memories: Any) -> httpx.Response:
-    """What whoever has no token hears of a node's health."""
+    """Request a health path without a token, and return the response."""
     host: Any = SimpleNamespace(metrics=NodeMetrics(write_began=write_began, memories=lambda: memories))
     transport = httpx.ASGITransport(application("", "", [], host, dict, "secret", lambda: vitals))
 
@@ -96,8 +96,8 @@ def checked(path: str, vitals: Vitals, write_began: float | None = None, **memor
     return asyncio.run(ask())
 
 
-def test_health_is_for_everybody() -> None:
-    """Who cannot answer clients is alive all the same: to start it again would help nobody."""
+def test_health_checks_need_no_token() -> None:
+    """A node that cannot serve clients still counts as live, because a restart would not help."""
     well, ill = Vitals(), Vitals("there is no leader")
     for path, vitals, status, text in [
         (LIVE, well, 200, "ok\n"),
@@ -115,8 +115,8 @@ def test_health_is_for_everybody() -> None:
     assert checked("/metrics", well).status_code == 401
 
 
-def test_a_node_that_waits_for_its_disk_answers_nobody() -> None:
-    """Also if it led when the disk began to hang.  A write that has just begun is no trouble."""
+def test_a_node_whose_disk_hangs_is_not_ready() -> None:
+    """This applies to a leader too. A write that has only just started is not a problem."""
     now = time.perf_counter()
     leads = Vitals(leads=True, has_leader=True)
     assert checked(LEADS, leads, now).status_code == 200
@@ -126,8 +126,8 @@ def test_a_node_that_waits_for_its_disk_answers_nobody() -> None:
     assert checked(LIVE, leads, now - 60).status_code == 200
 
 
-def test_a_node_that_has_lost_its_memory_names_the_remedy() -> None:
-    """To wait for a leader would help nobody.  What the node says of others is no trouble of its own."""
+def test_a_node_that_has_lost_its_data_names_the_remedy() -> None:
+    """Waiting for a leader would not help. Data loss on another node does not affect this node's health."""
     ill, why = Vitals("there is no leader"), "has lost its data: quorate cluster replace n2"
     refused = checked(READY, ill, role="refused", refused={"n2": why})
     assert (refused.status_code, refused.text) == (503, f"not ready: it {why}\n")
@@ -136,7 +136,7 @@ def test_a_node_that_has_lost_its_memory_names_the_remedy() -> None:
 
 
 @pytest.mark.parametrize("service", SERVICES)
-def test_the_document_says_which_paths_need_no_token(service: str) -> None:
+def test_the_openapi_document_says_which_paths_need_no_token(service: str) -> None:
     paths = asked(service, "GET", "/openapi.json").json()["paths"]
     free = {path for path, said in paths.items() if said.get("get", {}).get("security") == []}
     assert free == {LIVE, READY, LEADS}

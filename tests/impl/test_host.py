@@ -1,4 +1,4 @@
-"""A node that cannot keep up with the others: they wait, and its memory does not grow."""
+"""Backpressure: when a node cannot keep up, its peers wait and its memory does not grow."""
 
 from __future__ import annotations
 
@@ -33,10 +33,10 @@ def host_of(number: int, disk: SQLiteDisk, folder: Path) -> Host:
     )
 
 
-def test_what_waits_for_a_slow_node_is_limited_in_bytes(
+def test_the_inbox_of_a_slow_node_is_limited_in_bytes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It takes nothing out of its inbox, as while its disk hangs.  Once it does, it hears more."""
+    """The node takes nothing from its inbox, as if its disk hung. It receives again once it drains the inbox."""
     # Otherwise the sender waits a second before it repeats a long message.
     monkeypatch.setattr("impl.network.frames.MIN_COOLDOWN_S", 0)
     monkeypatch.setattr("impl.network.frames.SLOW_READ_RATE", 1 << 40)

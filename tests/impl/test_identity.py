@@ -1,4 +1,4 @@
-"""What nodes know of each other's memories: who has lost one is refused by all that it has met, and hears why."""
+"""Nodes remember each other's incarnations. A node that lost its data is refused by all that knew it, with the reason."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class Machine:
 
 
 def meet(*machines: Machine) -> None:
-    """All of them meet, until there is no news."""
+    """Exchange introductions between all nodes until none learns anything new."""
     for _ in machines:
         for one, other in permutations(machines, 2):
             one.hears(other)
@@ -58,10 +58,10 @@ def cluster() -> tuple[Machine, Machine, Machine]:
     return Machine("n1", "a"), Machine("n2", "b"), Machine("n3", "c")
 
 
-def test_who_has_lost_its_memory_is_refused_by_all_that_knew_it(
+def test_a_node_that_lost_its_data_is_refused_by_all_that_knew_it(
     cluster: tuple[Machine, Machine, Machine],
 ) -> None:
-    """Also after they have started again; and it takes no part, also after it has."""
+    """The refusal survives a restart on either side."""
     one, two, three = cluster
     meet(one, two, three)
     assert [machine.status() for machine in cluster] == [{}] * 3
@@ -78,8 +78,8 @@ def test_who_has_lost_its_memory_is_refused_by_all_that_knew_it(
     assert wiped.status() == {"role": "refused", "refused": {"n2": LOST.removeprefix("n2 ")}}
 
 
-def test_the_folder_can_be_put_back(cluster: tuple[Machine, Machine, Machine]) -> None:
-    """The new memory has taken no part, so the old one lacks nothing."""
+def test_restoring_the_old_folder_ends_the_refusal(cluster: tuple[Machine, Machine, Machine]) -> None:
+    """The new incarnation never took part, so the old one has missed nothing."""
     one, two, three = cluster
     meet(one, two, three)
     wiped = Machine("n2", "new")
@@ -92,8 +92,8 @@ def test_the_folder_can_be_put_back(cluster: tuple[Machine, Machine, Machine]) -
     assert [machine.status() for machine in cluster] == [{}] * 3
 
 
-def test_nodes_tell_whom_they_have_met(cluster: tuple[Machine, Machine, Machine]) -> None:
-    """So one that was down when the disk was lost knows it all the same."""
+def test_nodes_pass_on_the_incarnations_that_they_know(cluster: tuple[Machine, Machine, Machine]) -> None:
+    """So a node that never met the old incarnation still detects the data loss."""
     one, two, three = cluster
     meet(one, two)
     assert one.status() == {"unguarded": {"n3": "has not been seen yet"}}
@@ -102,8 +102,9 @@ def test_nodes_tell_whom_they_have_met(cluster: tuple[Machine, Machine, Machine]
         three.hears(Machine("n2", "new"))
 
 
-def test_it_is_said_who_does_not_know_all(cluster: tuple[Machine, Machine, Machine]) -> None:
-    """A node that was heard, and has heard nobody itself."""
+def test_the_status_lists_nodes_that_have_not_seen_all_others(
+    cluster: tuple[Machine, Machine, Machine],
+) -> None:
     one, two, three = cluster
     meet(one, two)
     one.hears(three)
@@ -117,12 +118,12 @@ def test_it_is_said_who_does_not_know_all(cluster: tuple[Machine, Machine, Machi
     assert one.status() == {}
 
 
-def test_two_memories_that_took_part_are_both_refused(cluster: tuple[Machine, Machine, Machine]) -> None:
-    """Each lacks what the other has promised.  Which one is older does not matter."""
+def test_two_incarnations_that_took_part_are_both_refused(cluster: tuple[Machine, Machine, Machine]) -> None:
+    """Each lacks what the other has acknowledged, so it does not matter which is older."""
     one, two, three = cluster
     meet(one, two)
     wiped = Machine("n2", "new")
-    meet(wiped, three)  # which could not know it
+    meet(wiped, three)  # `three` never met the old incarnation
     three.hears(one)
     assert str(three.identities.refusal("n2")) == LOST
     one.hears(three)
@@ -131,10 +132,10 @@ def test_two_memories_that_took_part_are_both_refused(cluster: tuple[Machine, Ma
             one.hears(memory)
 
 
-def test_a_new_node_takes_the_place_of_one_that_is_refused(
+def test_a_refused_node_can_be_replaced(
     cluster: tuple[Machine, Machine, Machine],
 ) -> None:
-    """It has another name, and nobody minds what the old one was."""
+    """The replacement has a new label, so the old incarnation does not count against it."""
     one, two, three = cluster
     meet(one, two, three)
     with pytest.raises(DataLost, match=LOST):
@@ -149,8 +150,8 @@ def test_a_new_node_takes_the_place_of_one_that_is_refused(
     assert three.identities.status(("n1", "n2.4", "n3")) == {"refused": refused}
 
 
-def test_what_makes_no_sense_is_no_introduction(cluster: tuple[Machine, Machine, Machine]) -> None:
-    """Nothing is learnt from it."""
+def test_a_malformed_introduction_is_rejected(cluster: tuple[Machine, Machine, Machine]) -> None:
+    """The receiver records nothing from it."""
     one, two, _ = cluster
     told = two.identities.introduction(NODES)
     for wrong, why in (
@@ -167,15 +168,15 @@ def test_what_makes_no_sense_is_no_introduction(cluster: tuple[Machine, Machine,
     assert one.identities.born("n2") is None
 
 
-def test_later_versions_may_say_more(cluster: tuple[Machine, Machine, Machine]) -> None:
-    """What this version does not know is left out."""
+def test_unknown_fields_in_an_introduction_are_ignored(cluster: tuple[Machine, Machine, Machine]) -> None:
+    """Later versions may add fields."""
     data = CODEC.plain(cluster[1].identities.introduction(NODES), Introduction) | {"later": 1}
     told = Introduction.read(CODEC.pack(data, dict))
     assert told == cluster[1].identities.introduction(NODES)
 
 
-def test_an_introduction_grows_no_faster_than_the_number_of_former_nodes(cluster):
-    """A node is replaced again and again.  Each former node is still known by its memory."""
+def test_an_introduction_grows_linearly_with_the_number_of_former_nodes(cluster):
+    """One node is replaced a hundred times. The incarnation of each former node is still remembered."""
     one, two, _ = cluster
     sizes = []
     for number in range(4, 104):

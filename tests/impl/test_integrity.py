@@ -1,4 +1,4 @@
-"""Whatever people do to the files of a node that does not run: it goes on with all that it wrote, or not at all."""
+"""Whatever happens to the files of a stopped node, it either recovers all of its writes or refuses to start."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ ME = Owner("n1", "ours")
 
 
 def write(disk: SQLiteDisk, *numbers: int) -> None:
-    """Some writes, the later of which change what the earlier have written."""
+    """Write some records. Later writes overwrite earlier ones."""
     for number in numbers:
         disk.write({"latest": b"%d" % number, f"key {number % 5}": b"%d" % number * 2000})
 
 
 @pytest.fixture
 def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SQLiteDisk]:
-    """A disk that puts its log into the database after each few writes."""
+    """A disk that checkpoints its write-ahead log every few writes."""
     monkeypatch.setattr(disks, "MAX_LOG", 200_000)
     opened = SQLiteDisk(tmp_path / "disk", ME)
     yield opened
@@ -33,13 +33,13 @@ def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SQLiteDisk
 
 
 def killed(disk: SQLiteDisk, folder: Path) -> Path:
-    """What a process leaves that is killed now."""
+    """Copy the files as they would be if the process were killed now."""
     shutil.copytree(disk.path.parent, folder)
     return folder
 
 
 def latest(folder: Path) -> bytes:
-    """The last write that a node finds which starts on these files."""
+    """Open the files as a starting node does, and return the last write."""
     opened = SQLiteDisk(folder, ME)
     try:
         return opened.load()["latest"]
@@ -48,7 +48,7 @@ def latest(folder: Path) -> bytes:
 
 
 def look(folder: Path) -> None:
-    """What `sqlite3 node.db "select ..."` does: closing it puts the log into the database, and deletes it."""
+    """Query the database as the `sqlite3` shell does. Closing it checkpoints the log and deletes it."""
     seen = sqlite3.connect(folder / "node.db")
     seen.execute("select count(*) from record").fetchone()
     seen.close()
@@ -56,8 +56,10 @@ def look(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("writes", [1, 12])
-def test_whoever_looks_at_a_killed_node_does_no_harm(writes: int, disk: SQLiteDisk, tmp_path: Path) -> None:
-    """With `sqlite3`, a browser, a backup."""
+def test_inspecting_the_database_of_a_killed_node_does_no_harm(
+    writes: int, disk: SQLiteDisk, tmp_path: Path
+) -> None:
+    """An operator may open it with `sqlite3`, a database browser or a backup tool."""
     write(disk, *range(writes))
     folder = killed(disk, tmp_path / "killed")
     look(folder)
@@ -72,7 +74,7 @@ def remove(*names: str) -> Callable[[Path, Path], None]:
 
 
 def put_back(*names: str) -> Callable[[Path, Path], None]:
-    """Put older copies in place of files of the node; what is not copied stays."""
+    """Restore older copies of some files, and leave the other files as they are."""
     return lambda folder, older: [shutil.copy(older / name, folder / name) for name in names] and None
 
 
@@ -85,7 +87,7 @@ def put_back_alone(folder: Path, older: Path) -> None:
 
 
 def looked_at_then_restored(folder: Path, older: Path) -> None:
-    """An older database without a log, beside the count as it is."""
+    """Restore an older database without its log, and keep the current write count."""
     look(older)
     remove("node.db", "node.db-wal")(folder, older)
     shutil.copy(older / "node.db", folder)
@@ -107,10 +109,10 @@ HARM = {
 
 @pytest.mark.parametrize("harm", HARM)
 @pytest.mark.parametrize("writes", [5, 21])
-def test_a_node_that_lacks_what_it_wrote_does_not_run(
+def test_a_node_that_has_lost_writes_refuses_to_start(
     harm: str, writes: int, disk: SQLiteDisk, tmp_path: Path
 ) -> None:
-    """It says what is wrong, as often as it is started, and changes nothing: the right files may be put back."""
+    """Each attempt reports the problem and changes no file, so the right files can still be restored."""
     disk.write({f"old {number}": b"x" * 1000 for number in range(50)})
     write(disk, *range(writes))
     older = killed(disk, tmp_path / "older")
@@ -130,8 +132,8 @@ def test_a_node_that_lacks_what_it_wrote_does_not_run(
     assert latest(folder) == b"%d" % (writes + 16)
 
 
-def test_after_a_power_cut_a_log_that_is_gone_is_noticed(disk: SQLiteDisk, tmp_path: Path) -> None:
-    """Though the count may be as old as the first write after the last time that the log was put into the database."""
+def test_a_missing_log_is_detected_after_a_power_cut(disk: SQLiteDisk, tmp_path: Path) -> None:
+    """The write count on disk may be as old as the first write after the last checkpoint."""
     write_count, oldest, seen = disk._write_count, b"", set()
     synchronise = write_count.sync
 
@@ -148,7 +150,7 @@ def test_after_a_power_cut_a_log_that_is_gone_is_noticed(disk: SQLiteDisk, tmp_p
         seen.add(oldest)
         assert latest(killed_copy(folder)) == b"%d" % number
         (folder / "node.db-wal").unlink()
-        if disk._log_begins:  # all of it is in the database
+        if disk._log_begins:  # everything is checkpointed
             assert latest(folder) == b"%d" % number
         else:
             with pytest.raises(DiskError, match="is missing recent writes"):
@@ -156,10 +158,8 @@ def test_after_a_power_cut_a_log_that_is_gone_is_noticed(disk: SQLiteDisk, tmp_p
     assert 2 < len(seen) < 10
 
 
-def test_a_node_killed_as_its_log_goes_into_the_database_needs_that_log(
-    disk: SQLiteDisk, tmp_path: Path
-) -> None:
-    """Some pages of the database are new by then, and some old: any of them, after a power cut."""
+def test_a_node_killed_during_a_checkpoint_needs_its_log(disk: SQLiteDisk, tmp_path: Path) -> None:
+    """After a power cut, any subset of the database's pages may have been updated."""
     disk.write({f"old {number}": b"x" * 1000 for number in range(20)})
     write(disk, *range(5))
     disks.checkpoint(disk._db)
@@ -186,7 +186,7 @@ def test_a_node_killed_as_its_log_goes_into_the_database_needs_that_log(
 
 @pytest.mark.parametrize("more", [0, 1])
 def test_a_damaged_log_may_be_moved_away(more: int, disk: SQLiteDisk, tmp_path: Path) -> None:
-    """The node starts if nothing was in it that the database lacks, and only then."""
+    """The node then starts only if the database already had every write in the log."""
     write(disk, 0)
     while not disk._log_begins:
         write(disk, 0)
@@ -208,19 +208,19 @@ def test_a_damaged_log_may_be_moved_away(more: int, disk: SQLiteDisk, tmp_path: 
 
 
 def pages(folder: Path) -> list[bytes]:
-    """Those of a database, without its log."""
+    """Return the pages of the database file, ignoring its log."""
     content = (folder / "node.db").read_bytes()
     return [content[place : place + disks.PAGE] for place in range(0, len(content), disks.PAGE)]
 
 
 def killed_copy(folder: Path) -> Path:
-    """The same files once more."""
+    """Make another copy of a killed node's files."""
     shutil.copytree(folder, copy := folder.with_name(f"{folder.name} again"))
     return copy
 
 
-def test_a_database_belongs_to_a_node_of_a_cluster(disk: SQLiteDisk, tmp_path: Path) -> None:
-    """It is refused by name elsewhere."""
+def test_a_database_is_refused_by_another_node_or_cluster(disk: SQLiteDisk, tmp_path: Path) -> None:
+    """The error names the node that owns it."""
     write(disk, 1)
     folder = killed(disk, tmp_path / "killed")
     with pytest.raises(DiskError, match=r"is the database of n1, and this is n2\."):
@@ -231,7 +231,7 @@ def test_a_database_belongs_to_a_node_of_a_cluster(disk: SQLiteDisk, tmp_path: P
 
 
 def test_only_the_owner_of_a_database_may_read_it(tmp_path: Path) -> None:
-    """Whatever files are usually made like."""
+    """The permissions do not depend on the umask."""
     opened = SQLiteDisk(tmp_path / "disk", ME)
     write(opened, 1)
     modes = {
@@ -243,8 +243,7 @@ def test_only_the_owner_of_a_database_may_read_it(tmp_path: Path) -> None:
     assert set(modes.values()) == {0o600}
 
 
-def test_a_log_does_not_grow_for_ever(disk: SQLiteDisk) -> None:
-    """Nor does it stay as long as a long write has made it."""
+def test_the_log_shrinks_again_after_a_large_write(disk: SQLiteDisk) -> None:
     disk.write({"long": b"x" * 2_000_000})
     assert disk.files.log.stat().st_size > 2_000_000
     write(disk, *range(30))
@@ -252,22 +251,22 @@ def test_a_log_does_not_grow_for_ever(disk: SQLiteDisk) -> None:
 
 
 def test_a_short_write_changes_few_pages(disk: SQLiteDisk) -> None:
-    """The record, its key, and one for all that the database says of itself: each page more is time in which a client waits."""
+    """One page each for the record, its key and the metadata. Every additional page adds to the client's latency."""
     disk.write({"latest": b"0"})
     before = disk.files.log.stat().st_size
-    for number in range(8):  # with more of them the log would begin anew
+    for number in range(8):  # more writes would restart the log
         disk.write({"latest": b"%d" % number})
     assert disk.files.log.stat().st_size - before == 8 * 3 * (disks.PAGE + 24)
 
 
 def write_new(disk: SQLiteDisk, count: int) -> None:
-    """Writes for which the database has to grow, and a short log need not."""
+    """Write new records, so that the database has to grow although the log can stay short."""
     for number in range(count):
         disk.write({f"new {number}": b"x" * 10_000})
 
 
-def test_a_log_that_cannot_be_put_into_the_database_is_told(disk: SQLiteDisk) -> None:
-    """SQLite says nothing of that by itself, and the log would grow until it fills the disk."""
+def test_a_failed_checkpoint_is_reported(disk: SQLiteDisk) -> None:
+    """SQLite does not report it, and the log would grow until it fills the disk."""
     for number in range(100):
         disk.write({f"{number}": b"x" * 10_000})
     longest = disk.path.stat().st_size

@@ -1,4 +1,4 @@
-"""What nodes write down can be held against their protocol, whatever has happened to them; what was altered cannot."""
+"""Journals validate against the protocol despite crashes and gaps, and altered journals are rejected."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ from tests.impl.hosts import NODES, Hosts, parts_of
 from tests.tools.validate.test_nonsense import NONSENSE, spoiled
 
 
-def test_a_large_snapshot_is_not_written_down_whole(tmp_path: Path) -> None:
-    """It is sent with each heartbeat, and found at each start, and the steps are explained all the same."""
+def test_a_large_snapshot_is_not_journalled_in_full(tmp_path: Path) -> None:
+    """It would be repeated at every heartbeat and every start. The journals validate without it."""
     size = 20_000
 
     async def live() -> None:
@@ -54,8 +54,8 @@ def test_a_large_snapshot_is_not_written_down_whole(tmp_path: Path) -> None:
     assert max(map(len, received)) < 2 * size  # the last entry is in it
 
 
-def test_journals_are_written_for_shiviz(tmp_path: Path) -> None:
-    """A heartbeat that arrives knows of the election before it."""
+def test_journals_can_be_converted_for_shiviz(tmp_path: Path) -> None:
+    """The vector clock of a received heartbeat dominates that of the election."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -81,13 +81,13 @@ def test_journals_are_written_for_shiviz(tmp_path: Path) -> None:
 
 
 def told(folder: Path) -> tuple[str, int]:
-    """What comes of the journals of all nodes."""
+    """Validate the journals of all nodes, and return the report and the exit code."""
     return explain([folder / name / FILE for name in NODES], None)
 
 
 @pytest.mark.parametrize("left", [b"", b'{"turn":12,"inst', b"\0" * 5000 + b'"line":99}\n'])
-def test_what_a_crash_of_the_machine_takes_is_known(left: bytes, tmp_path: Path) -> None:
-    """The disk has more than the journal: neither the node is blamed for that, nor those that it has sent messages."""
+def test_lines_lost_in_a_machine_crash_are_reported_as_a_gap(left: bytes, tmp_path: Path) -> None:
+    """The database is ahead of the journal. That is no violation by the node or by the receivers of its messages."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -108,8 +108,8 @@ def test_what_a_crash_of_the_machine_takes_is_known(left: bytes, tmp_path: Path)
     assert (code, "the journal of n1 lacks lines 5 to " in text) == (0, True), text
 
 
-def test_what_was_done_without_a_journal_is_not_known(tmp_path: Path) -> None:
-    """Whether it was before the journal began, or in between."""
+def test_steps_taken_without_a_journal_are_reported_as_a_gap(tmp_path: Path) -> None:
+    """The gap may be at the start of the journal or in the middle."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -135,8 +135,8 @@ def test_what_was_done_without_a_journal_is_not_known(tmp_path: Path) -> None:
     assert "n3" not in text
 
 
-def test_a_journal_that_is_full_ends_and_the_node_goes_on(tmp_path: Path) -> None:
-    """Nobody is blamed for messages that the node has sent later.  The next start begins a new journal."""
+def test_a_full_journal_ends_and_the_node_keeps_running(tmp_path: Path) -> None:
+    """Messages that the node sends afterwards cause no violation. The next start begins a new journal."""
     most = 20_000
 
     async def live(*, again: bool) -> None:
@@ -161,7 +161,7 @@ def test_a_journal_that_is_full_ends_and_the_node_goes_on(tmp_path: Path) -> Non
 def test_a_journal_leaves_room_for_the_data(
     free: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """On a disk that is almost full the node runs without one."""
+    """On a nearly full disk, the node runs without a journal."""
     room = SimpleNamespace(total=1000, free=free)
     monkeypatch.setattr("impl.storage.journal.shutil.disk_usage", lambda place: room)
 
@@ -176,8 +176,8 @@ def test_a_journal_leaves_room_for_the_data(
     assert (tmp_path / "n1" / FILE).read_bytes() == b""
 
 
-def test_journals_of_different_versions_are_not_judged_together(tmp_path: Path) -> None:
-    """During an upgrade each node follows the protocol of its version, and no protocol explains both."""
+def test_journals_of_different_versions_cannot_be_validated_together(tmp_path: Path) -> None:
+    """During an upgrade each node follows its own version's protocol, and no single protocol matches both."""
     journals = [tmp_path / f"{name}.jsonl" for name in NODES]
     for path, version in zip(journals, (2, 3, 3), strict=True):
         head = {"format": "quorate-journal", "version": version, "service": "store", "node": path.stem}
@@ -187,8 +187,8 @@ def test_journals_of_different_versions_are_not_judged_together(tmp_path: Path) 
         explain(journals, None)
 
 
-def test_lines_that_were_cut_out_doubled_or_swapped_are_noticed(tmp_path: Path) -> None:
-    """Nobody says then that the protocol was broken."""
+def test_removed_duplicated_or_swapped_lines_are_detected(tmp_path: Path) -> None:
+    """The error says that the journal was altered, not that the protocol was violated."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -218,7 +218,7 @@ def test_lines_that_were_cut_out_doubled_or_swapped_are_noticed(tmp_path: Path) 
 
 
 def campaign(folder: Path) -> list[str]:
-    """The lines that a node has written which was alone, and wanted to be elected."""
+    """Return the journal lines of a lone node whose election timer has fired."""
 
     async def live() -> None:
         hosts = Hosts(folder)
@@ -233,7 +233,7 @@ def campaign(folder: Path) -> list[str]:
 
 @pytest.mark.parametrize("turn", [2, 5])
 def test_a_turn_has_the_number_of_its_first_line(turn: int, tmp_path: Path) -> None:
-    """Another number was not written by the node; a start begins a turn of its own."""
+    """Any other number means that the journal was altered. A start always begins a new turn."""
     lines = campaign(tmp_path)
     assert '"turn":4,' in lines[3]
     journal = tmp_path / "n1" / FILE
@@ -245,8 +245,8 @@ def test_a_turn_has_the_number_of_its_first_line(turn: int, tmp_path: Path) -> N
     assert f"line 4 claims to be in turn {turn}" in problem.why
 
 
-def test_nonsense_in_a_journal_is_understood_or_pointed_at(tmp_path: Path) -> None:
-    """Be it a whole line or a part of one, of the heading or of what follows."""
+def test_a_corrupt_journal_is_read_or_rejected_with_a_line_number(tmp_path: Path) -> None:
+    """The test replaces a whole line or a part of one, in the header or in the body."""
     lines = campaign(tmp_path)
     parts = parts_of("n1")
     script, journal = parts.script(), tmp_path / "n1" / FILE
@@ -267,15 +267,12 @@ def test_nonsense_in_a_journal_is_understood_or_pointed_at(tmp_path: Path) -> No
         except CallError as error:
             places.append((place + 1, error.problem.at.line if error.problem.at else None))
     assert 150 < len(places) < 300
-    found = sum(
-        at == spoilt for spoilt, at in places
-    )  # or the next line is the first that is not where it belongs
+    found = sum(at == spoilt for spoilt, at in places)  # or the error points at the next line
     assert found > 0.9 * len(places)
     assert all(at is not None for _, at in places)
 
 
-def test_instances_begin_with_their_start_and_only_then(tmp_path: Path) -> None:
-    """After each start of the node."""
+def test_an_instance_has_exactly_one_start_event_after_each_boot(tmp_path: Path) -> None:
     campaign(tmp_path)
     campaign(tmp_path)
     parts = parts_of("n1")
@@ -307,8 +304,10 @@ def test_instances_begin_with_their_start_and_only_then(tmp_path: Path) -> None:
         ([SetTimer(Timer.ELECTION), Send(Server(2), VoteReply(0, False))], False),
     ],
 )
-def test_timers_count_by_what_is_set_afterwards(effects: list[Any], explained: bool, tmp_path: Path) -> None:
-    """To set a timer again, or to cancel one that is not set, changes nothing."""
+def test_timer_effects_are_compared_by_their_result(
+    effects: list[Any], explained: bool, tmp_path: Path
+) -> None:
+    """Setting a timer twice, or cancelling one that is not set, makes no difference."""
     campaign(tmp_path)
     parts = parts_of("n1")
     script, me = parts.script(), parts.node.me
@@ -320,10 +319,10 @@ def test_timers_count_by_what_is_set_afterwards(effects: list[Any], explained: b
     assert isinstance(found, Explained) is explained
 
 
-def test_the_journal_that_is_not_explained_has_a_name(
+def test_the_report_names_the_node_whose_journal_fails(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also where it is named from within its folder."""
+    """This also works if the journal is given by a relative path from within the node's folder."""
     lines = campaign(tmp_path)
     monkeypatch.chdir(tmp_path / "n1")
     Path(FILE).write_text("\n".join(lines).replace('"term":1', '"term":2') + "\n")

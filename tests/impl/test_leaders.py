@@ -1,4 +1,4 @@
-"""Leaders of the store: how they answer reads, hand over, and stay."""
+"""The store's leader: linearizable reads, leadership transfer, and stability when a node rejoins."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from tests.impl.runs import leader
 
 
 def test_a_read_sees_the_last_write_and_writes_nothing(tmp_path: Path) -> None:
-    """Neither an entry nor anything else on a disk."""
+    """No node appends an entry or writes anything else to its disk."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -41,8 +41,8 @@ def test_a_read_sees_the_last_write_and_writes_nothing(tmp_path: Path) -> None:
     asyncio.run(live())
 
 
-def test_a_leader_that_nobody_confirms_answers_no_read(tmp_path: Path) -> None:
-    """It may have been replaced.  When it hears that it was, it refuses."""
+def test_a_partitioned_leader_answers_no_read(tmp_path: Path) -> None:
+    """It may have been deposed. Once it learns that it was, it refuses the read."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -66,7 +66,7 @@ def test_a_leader_that_nobody_confirms_answers_no_read(tmp_path: Path) -> None:
 
 
 def leader_of(hosts: Hosts, *names: str) -> str | None:
-    """The one of these nodes that leads."""
+    """Return the leader among these nodes, if there is one."""
     return next((name for name in names if hosts.state(name).role is Role.LEADER), None)
 
 
@@ -85,8 +85,8 @@ class Said:
         self.all.append(f"refused: {done}")
 
 
-def test_a_node_that_comes_back_does_not_depose_the_leader(tmp_path: Path) -> None:
-    """However often it wanted to be elected meanwhile."""
+def test_a_partitioned_node_cannot_depose_the_leader(tmp_path: Path) -> None:
+    """Its term does not rise, however often its election timer fires."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -104,8 +104,8 @@ def test_a_node_that_comes_back_does_not_depose_the_leader(tmp_path: Path) -> No
     asyncio.run(live())
 
 
-def test_a_leader_hands_over(tmp_path: Path) -> None:
-    """It refuses requests, and another one leads without any timer."""
+def test_a_leader_transfers_leadership(tmp_path: Path) -> None:
+    """It refuses new requests, and another node becomes leader without an election timeout."""
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -129,8 +129,7 @@ def hosts_journals(folder: Path) -> list[Path]:
     return [folder / name / FILE for name in NODES]
 
 
-def test_a_leader_that_is_told_to_stop_hands_over(tmp_path: Path) -> None:
-    """By the signal that ends a process."""
+def test_a_leader_transfers_leadership_on_sigterm(tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     cluster = evolve(settings.read(folder), journal=True)

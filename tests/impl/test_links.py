@@ -1,4 +1,4 @@
-"""Links between nodes: what friends send arrives, and what strangers send is dropped without anybody else noticing."""
+"""Links between nodes deliver the messages of peers, and drop anything else without affecting other connections."""
 
 from __future__ import annotations
 
@@ -32,9 +32,9 @@ VOTE = VoteReply(1, granted=True)
 
 @pytest.fixture(scope="module")
 def secured(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Security]:
-    """TLS for two nodes, and for a stranger who has an authority of its own.
+    """TLS settings for two nodes, and for an outsider with its own certificate authority.
 
-    The nodes are on machines that are called as they are, so that each certificate has the names of both.
+    Each host is named after its node, so each certificate carries the names of both nodes.
     """
     folder = tmp_path_factory.mktemp("certificates")
     found = {}
@@ -46,7 +46,10 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Security]:
             found[name] = certificates.load_security(folder / f"{authority}.pem", folder / name)
     stranger = found["stranger"].client
     assert stranger is not None
-    stranger.check_hostname, stranger.verify_mode = False, ssl.CERT_NONE  # it does not mind whom it talks to
+    stranger.check_hostname, stranger.verify_mode = (
+        False,
+        ssl.CERT_NONE,
+    )  # the outsider does not verify its peer
     return found
 
 
@@ -104,7 +107,7 @@ class Listener:
 
 
 async def until(condition: Any) -> None:
-    """Wait until something is so, but not for ever."""
+    """Wait until the condition holds, with a timeout."""
     async with asyncio.timeout(60):
         while not condition():
             await asyncio.sleep(0.005)
@@ -126,7 +129,7 @@ async def pair(secured: dict[str, Security]) -> AsyncIterator[tuple[Listener, Li
 
 
 def test_messages_arrive_with_the_name_of_their_sender(secured: dict[str, Security]) -> None:
-    """In order, in both directions."""
+    """They arrive in order, in both directions."""
 
     async def talk() -> None:
         async with pair(secured) as (one, two, _):
@@ -141,7 +144,7 @@ def test_messages_arrive_with_the_name_of_their_sender(secured: dict[str, Securi
 
 
 def test_a_node_connects_again_after_it_has_closed_all_connections(secured: dict[str, Security]) -> None:
-    """It does so when an authority is withdrawn."""
+    """A node closes its connections when a certificate authority is dropped."""
 
     async def talk() -> None:
         async with pair(secured) as (one, two, _):
@@ -156,10 +159,10 @@ def test_a_node_connects_again_after_it_has_closed_all_connections(secured: dict
 
 
 @pytest.mark.parametrize("earlier", [True, False])
-def test_a_node_of_an_earlier_version_gets_only_what_it_knows(
+def test_a_node_of_an_earlier_version_gets_only_messages_that_it_knows(
     earlier: bool, secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It greets with an integer, and is forgotten when it goes."""
+    """Its handshake is a plain integer. Its version is forgotten when it disconnects."""
     if earlier:
         monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
@@ -177,10 +180,10 @@ def test_a_node_of_an_earlier_version_gets_only_what_it_knows(
     asyncio.run(talk())
 
 
-def test_a_node_of_an_earlier_version_gets_nothing_once_it_is_forgotten(
+def test_a_node_of_an_earlier_version_is_disconnected_in_both_directions(
     secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """If the connection that it has opened ends, the one to it ends as well: it would get what it does not know."""
+    """Its version is forgotten with its incoming connection, so it could be sent messages that it does not know."""
     monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
@@ -194,12 +197,12 @@ def test_a_node_of_an_earlier_version_gets_nothing_once_it_is_forgotten(
 
 
 @pytest.mark.parametrize("earlier", [True, False])
-def test_a_long_message_is_no_silence_and_not_repeated_at_once(
+def test_a_long_message_shows_liveness_and_is_not_resent_at_once(
     earlier: bool, secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Each part of it is a sign of life.  Who gets it needs time to answer, and meanwhile hears that more comes.
+    """Each chunk shows that the sender is alive. The receiver gets time to reply, and keepalives in the meantime.
 
-    A short message passes between its pieces, and is lost where the other node knows no pieces.
+    A short message passes between the chunks. It is dropped if the receiver does not support chunks.
     """
     command: Any = b"x" * (3 << 20)
     snapshot = AppendEntries(1, 0, 0, (Entry(1, command),), 0)
@@ -210,7 +213,7 @@ def test_a_long_message_is_no_silence_and_not_repeated_at_once(
         async with pair(secured) as (one, two, _):
             one.links.send("n2", "", snapshot)
             one.links.send("n2", "", VOTE)
-            one.links.send("n2", "", snapshot)  # it is being sent
+            one.links.send("n2", "", snapshot)  # the first copy is still being sent
             await until(lambda: len(two.heard) == 2 - earlier)
             parts = two.signs
             assert parts >= 48
@@ -225,8 +228,8 @@ def test_a_long_message_is_no_silence_and_not_repeated_at_once(
     asyncio.run(talk())
 
 
-def test_a_node_that_has_lost_its_disk_is_not_heard(secured: dict[str, Security]) -> None:
-    """It hears why, and the other one says the same."""
+def test_a_node_that_has_lost_its_disk_is_refused(secured: dict[str, Security]) -> None:
+    """Both sides report the same reason."""
     why = "n2 has lost its data: quorate cluster replace n2"
     disk: dict[str, Any] = {}
 
@@ -262,7 +265,7 @@ def test_a_node_that_has_lost_its_disk_is_not_heard(secured: dict[str, Security]
 
 
 def framed(*frames: bytes) -> bytes:
-    """Frames as they go over a link."""
+    """Prefix each frame with its length, as on the wire."""
     return b"".join(len(frame).to_bytes(4, "big") + frame for frame in frames)
 
 
@@ -287,8 +290,8 @@ HOSTILE = {
 
 
 @pytest.mark.parametrize("name", HOSTILE)
-def test_what_is_hostile_is_dropped_with_one_line(name: str, secured: dict[str, Security]) -> None:
-    """Though it comes with a certificate of the cluster; and the links that there are go on."""
+def test_hostile_input_is_dropped_with_one_log_line(name: str, secured: dict[str, Security]) -> None:
+    """The sender has a valid certificate of the cluster. Existing links keep working."""
     sent, why = HOSTILE[name]
 
     async def attack() -> None:
@@ -308,8 +311,8 @@ def test_what_is_hostile_is_dropped_with_one_line(name: str, secured: dict[str, 
     asyncio.run(attack())
 
 
-def test_a_stranger_who_comes_again_is_counted_and_not_logged_again(secured: dict[str, Security]) -> None:
-    """Else attempts fill the log."""
+def test_repeated_bad_connections_are_counted_but_logged_once(secured: dict[str, Security]) -> None:
+    """Otherwise the attempts would fill the log."""
 
     async def attack() -> None:
         async with pair(secured) as (_, two, address):
@@ -326,7 +329,7 @@ def test_a_stranger_who_comes_again_is_counted_and_not_logged_again(secured: dic
 
 
 async def refused(address: Address, context: ssl.SSLContext | None) -> bool:
-    """Whether the other side ends a connection: TLS 1.3 tells it with the first read."""
+    """True if the peer closes the connection. With TLS 1.3, that shows only on the first read."""
     try:
         reader, writer = await asyncio.open_connection(address.host, address.port, ssl=context)
         writer.write(framed(HELLO, CODEC.pack(("", VOTE), tuple[str, Message])))
@@ -335,8 +338,8 @@ async def refused(address: Address, context: ssl.SSLContext | None) -> bool:
         return True
 
 
-def test_without_a_certificate_of_the_cluster_nobody_is_heard(secured: dict[str, Security]) -> None:
-    """Neither with another authority's, nor with none, nor with that of another node."""
+def test_a_peer_without_a_valid_certificate_is_refused(secured: dict[str, Security]) -> None:
+    """The test tries a certificate of another authority, no certificate, and the certificate of another node."""
 
     async def attack() -> None:
         async with pair(secured) as (_, two, address):
@@ -361,8 +364,8 @@ def test_without_a_certificate_of_the_cluster_nobody_is_heard(secured: dict[str,
     asyncio.run(attack())
 
 
-def test_nothing_is_said_to_a_node_with_the_certificate_of_another(secured: dict[str, Security]) -> None:
-    """Though it is valid for the host that the other is called like."""
+def test_nothing_is_sent_to_a_peer_with_another_nodes_certificate(secured: dict[str, Security]) -> None:
+    """The certificate is valid for the peer's host name, which is not enough."""
 
     async def attack() -> None:
         peers = {
@@ -381,8 +384,8 @@ def test_nothing_is_said_to_a_node_with_the_certificate_of_another(secured: dict
     asyncio.run(attack())
 
 
-def test_a_connection_that_ends_is_made_again(secured: dict[str, Security]) -> None:
-    """And what was sent meanwhile is lost, and counted."""
+def test_a_closed_connection_is_reestablished(secured: dict[str, Security]) -> None:
+    """Messages that were sent in the meantime are dropped and counted."""
 
     async def talk() -> None:
         async with pair(secured) as (one, two, address):
@@ -414,16 +417,16 @@ def test_no_message_overtakes_a_large_one_on_an_ordered_link(secured: dict[str, 
     asyncio.run(talk())
 
 
-def test_a_node_without_room_keeps_no_connection_for_long(
+def test_a_node_with_a_full_inbox_closes_its_connections(
     secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Nor what waits in it.  Others make a new one, and are heard once there is room."""
+    """This frees their buffers. Peers reconnect, and their messages arrive once there is room."""
     monkeypatch.setattr(inbox, "BUSY_S", 0.01)
 
     async def talk() -> None:
         async with pair(secured) as (one, two, _):
             two.free.clear()
-            one.links.send("n2", "", VOTE)  # it was waited for already
+            one.links.send("n2", "", VOTE)  # the reader was already waiting for this one
             await until(lambda: any("buffer space" in line.get("why", "") for line in two.lines))
             two.heard.clear()
             two.free.set()

@@ -1,4 +1,4 @@
-"""Links between nodes that come and go: who has joined is heard, who has left is told so."""
+"""Links during membership changes: a new node is accepted, and a removed node is notified."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ VOTE = VoteReply(1, granted=True)
 ONE, FIVE = Node(1), Node(5)
 
 
-def test_a_node_that_joins_is_heard_and_one_that_leaves_is_told() -> None:
-    """The first one does not know the other before that one connects."""
+def test_a_joining_node_is_accepted_and_a_removed_one_is_notified() -> None:
+    """The first node does not know the new one until it connects."""
 
     async def run() -> None:
         places = [Address(LOCAL, port) for port in free_ports(2)]
@@ -57,8 +57,8 @@ def test_a_node_that_joins_is_heard_and_one_that_leaves_is_told() -> None:
     asyncio.run(run())
 
 
-def test_a_former_node_of_an_earlier_version_holds_nothing_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    """While a member runs one, the store refuses what that version does not know.  A former node is no member."""
+def test_a_removed_node_of_an_earlier_version_blocks_no_features(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The store refuses newer features while a member runs an earlier version, but a removed node is no member."""
     monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def run() -> None:
@@ -89,10 +89,10 @@ def test_a_former_node_of_an_earlier_version_holds_nothing_up(monkeypatch: pytes
         ("n1", "n2", "n3", "warning", "n2 identifies itself as 'n3'"),
     ],
 )
-def test_a_namesake_at_the_address_of_a_node_is_no_reason_to_warn(
+def test_a_replacement_at_the_address_of_an_old_node_causes_no_warning(
     me, wanted, there, level, why, monkeypatch
 ) -> None:
-    """A new node looks for the first nodes until it has the log.  The namesake must not take that for its connection."""
+    """A new node dials the initial nodes until it has the log. A replacement must not accept that connection."""
 
     async def run() -> None:
         places = [Address(LOCAL, port) for port in free_ports(2)]

@@ -24,8 +24,8 @@ def started(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return names
 
 
-def test_a_lost_disk_keeps_no_other_node_from_starting(tmp_path: Path, started: list[str]) -> None:
-    """After a power cut the others are a majority, which `quorate cluster replace` needs."""
+def test_a_lost_disk_does_not_keep_other_nodes_from_starting(tmp_path: Path, started: list[str]) -> None:
+    """After a power cut, `quorate cluster replace` needs the majority that the other nodes form."""
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     shutil.rmtree(folder / "n2")
@@ -35,8 +35,8 @@ def test_a_lost_disk_keeps_no_other_node_from_starting(tmp_path: Path, started: 
     assert "Nodes running on this machine: `n1`, `n3`." in found.value.problem.notes
 
 
-def test_an_empty_folder_in_place_of_a_lost_one(tmp_path: Path, started: list[str]) -> None:
-    """It has no certificate, and needs no new cluster."""
+def test_an_empty_node_folder_gets_the_advice_to_replace_the_node(tmp_path: Path, started: list[str]) -> None:
+    """It has no certificate, but that is no reason to create a new cluster."""
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     shutil.rmtree(folder / "n2")
@@ -46,8 +46,8 @@ def test_an_empty_folder_in_place_of_a_lost_one(tmp_path: Path, started: list[st
     assert started == []
 
 
-def test_a_removed_node_is_no_misspelt_one(tmp_path: Path) -> None:
-    """Its folder may still be there, and the names of the others do not help."""
+def test_a_removed_node_is_not_reported_as_a_misspelling(tmp_path: Path) -> None:
+    """Its folder may still exist, and suggesting other names would not help."""
     make(tmp_path / "cluster", NODES, "store")
     cluster = settings.read(tmp_path / "cluster")
     left = evolve(

@@ -27,7 +27,7 @@ print("also here")
 
 
 def process(code: str, folder: Path, log: Path) -> int:
-    """Run a program whose standard error leads to a file, as that of a node does."""
+    """Run a program with its output redirected to a file, as a node's is."""
     with log.open("ab") as file:
         return subprocess.run(
             [sys.executable, "-c", code, str(folder)], stderr=file, stdout=file, cwd=Path(__file__).parents[2]
@@ -35,12 +35,12 @@ def process(code: str, folder: Path, log: Path) -> int:
 
 
 def numbers(file: Path) -> list[int]:
-    """The lines that a file has."""
+    """Return the numbers of the log lines in a file."""
     return [json.loads(line)["number"] for line in file.read_text().splitlines() if line.startswith("{")]
 
 
-def test_a_long_log_is_put_away(tmp_path: Path) -> None:
-    """The last files are kept, and no line is lost between them; who moves the file away gets a new one."""
+def test_a_long_log_is_rotated(tmp_path: Path) -> None:
+    """The latest files are kept, and no line is lost between them. If the file is moved away, a new one is created."""
     assert process(WRITES, tmp_path, tmp_path / "log.jsonl") == 0
     files = [tmp_path / name for name in ("log.jsonl.2", "log.jsonl.1", "elsewhere", "log.jsonl")]
     assert {*tmp_path.iterdir()} == {*files}
@@ -51,8 +51,8 @@ def test_a_long_log_is_put_away(tmp_path: Path) -> None:
     assert all(file.stat().st_size < 700 for file in files)
 
 
-def test_a_log_that_leads_elsewhere_is_left_alone(tmp_path: Path) -> None:
-    """In the foreground it belongs to whoever has started the node."""
+def test_output_that_is_redirected_elsewhere_is_not_rotated(tmp_path: Path) -> None:
+    """In the foreground, the output belongs to the process that started the node."""
     (tmp_path / "log.jsonl").write_text("")
     code = WRITES.replace("if number == 35", "if False")
     assert process(code, tmp_path, tmp_path / "other") == 0
@@ -61,8 +61,7 @@ def test_a_log_that_leads_elsewhere_is_left_alone(tmp_path: Path) -> None:
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="this system has no disk that is always full")
-def test_a_full_disk_takes_lines_and_nothing_else() -> None:
-    """The process goes on, and ends as it would have."""
+def test_a_full_disk_loses_log_lines_but_does_not_stop_the_process() -> None:
     code = (
         'from impl.monitoring.logs import logger\nlog = logger("n1")\nlog("a")\nlog("b")\nraise SystemExit(7)'
     )

@@ -1,4 +1,4 @@
-"""A node on a real disk goes on to be heard while that is busy."""
+"""A node keeps signalling that it is alive while its disk is busy."""
 
 from __future__ import annotations
 
@@ -72,8 +72,8 @@ class Leader:
 
 
 @pytest.mark.parametrize("slow", ["packing", "writing"])
-def test_a_leader_is_heard_while_it_writes(slow: str, tmp_path: Path) -> None:
-    """Or others would take its place whenever it writes a large snapshot."""
+def test_a_leader_stays_in_contact_during_a_long_write(slow: str, tmp_path: Path) -> None:
+    """Otherwise it would be deposed whenever it writes a large snapshot."""
     heard: list[bool] = []
 
     def wait() -> None:

@@ -1,4 +1,4 @@
-"""A disk is lost at the worst moment, in simulated time and on real machines: nothing that was acknowledged is gone."""
+"""Losing a disk at the worst moment loses no acknowledged write, in simulation or with real processes."""
 
 from __future__ import annotations
 
@@ -29,16 +29,16 @@ NODES = ("n1", "n2", "n3")
 LOST = Faults(lost_disks=1)
 
 
-def test_nothing_is_lost_with_a_disk() -> None:
-    """The others do not hear the node, and the clients go on or wait."""
+def test_a_lost_disk_loses_no_acknowledged_write() -> None:
+    """The other nodes refuse the wiped node, and clients continue or wait."""
     target = load_target("store", ())
     subject, wrong = target.subject, target.check
     for seed in range(1000, 1008):
         assert wrong(play(subject, schedule(subject, seed, LOST, 4))) is None, f"seed {seed}"
 
 
-def test_a_write_is_lost_if_nobody_minds(monkeypatch: pytest.MonkeyPatch) -> None:
-    """And with the same faults nothing is lost, if the others mind."""
+def test_a_write_is_lost_without_the_incarnation_check(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With the check, the same faults lose nothing."""
     target = load_target("store", ())
     subject, wrong = target.subject, target.check
     admits = SimulatedGuard.admits
@@ -54,22 +54,21 @@ def test_a_write_is_lost_if_nobody_minds(monkeypatch: pytest.MonkeyPatch) -> Non
     assert wrong(play(subject, schedule(subject, loses, LOST, 4))) is None
 
 
-def test_only_nodes_that_promise_nothing_may_forget() -> None:
-    """They are not asked who they are."""
+def test_only_the_failure_detector_tolerates_disk_loss() -> None:
     places = {service: NodeConfig("n1", NODES, {}, Timing(), "") for service in SERVICES}
     forget = [service for service, place in places.items() if assemble(service, place).tolerates_disk_loss]
     assert forget == ["failure-detector"]
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """A command: its exit code, and what it prints."""
+    """Run a command, and return its exit code and output."""
     done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
     return done.exit_code, done.stdout + done.stderr
 
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Iterator[Path]:
-    """A new cluster, which is stopped in the end."""
+    """A new cluster, which is stopped when the test ends."""
     made = tmp_path / "cluster"
     make(made, NODES, "store")
     yield made
@@ -77,7 +76,7 @@ def folder(tmp_path: Path) -> Iterator[Path]:
 
 
 def statuses(folder: Path) -> dict[str, dict[str, Any]]:
-    """What each node says, by its name."""
+    """Return the status of each node, by name."""
     return {
         row["node"]: row
         for row in json.loads(run("cluster", "status", "--format", "json", cluster=folder)[1])
@@ -85,7 +84,7 @@ def statuses(folder: Path) -> dict[str, dict[str, Any]]:
 
 
 def test_a_node_whose_disk_was_replaced_is_refused(folder: Path) -> None:
-    """By a node that has missed the write, too.  With the old disk the node comes back."""
+    """Even a node that missed the write refuses it. With its old disk, the node can rejoin."""
     cluster, why = settings.read(folder), "n2 has lost its data: quorate cluster replace n2"
     shutil.copytree(folder / "n2", folder / "as-made")
     local.start(folder, cluster, ["n1", "n2"])

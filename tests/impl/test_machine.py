@@ -1,4 +1,4 @@
-"""What the store makes of requests."""
+"""The store's state machine: the answer and the effect of each request."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from specs.store.machine import Machine
 
 
 def answers(*requests: op.Operation | op.Request, rules: Machine = machine.MACHINE) -> list[op.Answer]:
-    """The answers to requests, one after the other, at time 0 if they do not say when."""
+    """Apply the requests in order, and return their answers. A bare operation is applied at time 0."""
     state, found = machine.State(), []
     for asked in requests:
         request = asked if isinstance(asked, op.Request) else op.Request(asked, 0)
@@ -24,7 +24,7 @@ def answers(*requests: op.Operation | op.Request, rules: Machine = machine.MACHI
 
 
 def test_a_write_may_depend_on_the_revision() -> None:
-    """0 stands for no entry; a revision never comes again, not even after a deletion."""
+    """Revision 0 means that the key is absent. A revision is never reused, even after a deletion."""
     assert answers(
         op.Put("k", b"1", 0), op.Put("k", b"2", 0), op.Put("k", b"3", 1), op.Delete("k", 1), op.Delete("k", 2),
         op.Put("k", b"1", 2), op.Put("k", b"1", 0), op.Get("k"), op.Delete("j"),
@@ -34,8 +34,8 @@ def test_a_write_may_depend_on_the_revision() -> None:
     ]  # fmt: skip
 
 
-def test_keys_are_listed_in_their_order() -> None:
-    """By a prefix, so many at a time, from one that is known."""
+def test_keys_are_listed_in_order() -> None:
+    """A listing takes a prefix, a key to continue after, and a page size."""
     everything = answers(*[op.Put(key, b"") for key in ("b2", "a", "b1", "b3")], op.List())[-1]
     assert isinstance(everything, op.Everything)
     assert listed(everything.entries, "b", "", 2) == {"keys": {"b1": 3, "b2": 1}, "more": True}
@@ -43,8 +43,8 @@ def test_keys_are_listed_in_their_order() -> None:
     assert [*listed(everything.entries, "", "", 9)["keys"]] == ["a", "b1", "b2", "b3"]
 
 
-def test_a_store_has_only_so_much_room(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is there may still be replaced by something smaller."""
+def test_the_size_of_the_store_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A full store still lets a value be replaced by a smaller one."""
     monkeypatch.setattr(machine, "OVERHEAD", 0)
     assert answers(
         op.Put("k", b"1234"), op.Put("j", b""), op.Put("k", b"12345"), op.Swap("k", b"1234", b"123"), op.Put("j", b""),
@@ -54,8 +54,8 @@ def test_a_store_has_only_so_much_room(monkeypatch: pytest.MonkeyPatch) -> None:
     ]  # fmt: skip
 
 
-def test_locks_that_are_over_are_forgotten() -> None:
-    """Now and then, by whatever request comes, and their room is free again."""
+def test_expired_locks_are_swept() -> None:
+    """Any request can trigger the periodic sweep, which frees their space."""
     rules = Machine(lock_sweep_ms=30)
     state = machine.State()
     for number in range(10):
@@ -65,8 +65,8 @@ def test_locks_that_are_over_are_forgotten() -> None:
     assert (len(state.locks), state.size) == (0, 0)
 
 
-def test_locks_and_sessions_take_room() -> None:
-    """Or whoever takes millions of them fills the memory of all nodes.  Who holds a lock keeps it, and gives it back."""
+def test_locks_and_sessions_count_towards_the_size_limit() -> None:
+    """Otherwise a client could fill the memory of all nodes. A holder can still renew and release its lock."""
     rules = Machine(max_size=2 * machine.RECORD_BYTES + 2)
     full = op.Full(rules.max_size)
     assert answers(
@@ -78,22 +78,22 @@ def test_locks_and_sessions_take_room() -> None:
     ]  # fmt: skip
 
 
-def test_a_request_that_comes_late_shortens_no_lease() -> None:
-    """The holder has asked for more time since."""
+def test_a_late_request_does_not_shorten_a_lease() -> None:
+    """The holder has since extended the lease."""
     assert answers(op.Acquire("l", "a", 60), op.Acquire("l", "a", 1), op.Request(op.Acquire("l", "b", 1), 59)) == [
         op.Granted(1, 60), op.Granted(1, 60), op.Held("a", 1),
     ]  # fmt: skip
 
 
-def test_compare_and_swap_looks_at_the_value() -> None:
-    """None stands for no entry, on both sides."""
+def test_compare_and_swap_compares_the_value() -> None:
+    """None means that the key is absent, as the expected value and as the new one."""
     assert answers(op.Swap("k", b"0", b"1"), op.Swap("k", None, b"1"), op.Swap("k", b"1", None), op.Get("k")) == [
         op.Conflict(0), op.Written(1), op.Written(2), op.Missing(),
     ]  # fmt: skip
 
 
-def test_a_lock_is_free_when_its_lease_is_over() -> None:
-    """Tokens grow; the holder has it for longer if it asks again; an old token frees nothing."""
+def test_a_lock_is_free_when_its_lease_expires() -> None:
+    """Tokens increase, the holder can renew its lease, and a stale token releases nothing."""
 
     def at(now_ms: int, operation: op.Operation) -> op.Request:
         return op.Request(operation, now_ms)
@@ -110,7 +110,7 @@ def test_a_lock_is_free_when_its_lease_is_over() -> None:
 
 
 def test_time_never_goes_back() -> None:
-    """A leader with a slow clock does not make a lease longer than the last one said."""
+    """A leader with a slow clock does not extend a lease that has already expired."""
     assert answers(
         op.Request(op.Acquire("l", "a", 10), 100),
         op.Request(op.Get("k"), 110),
@@ -118,8 +118,8 @@ def test_time_never_goes_back() -> None:
     )[-1] == op.Granted(2, 10)
 
 
-def test_no_clock_is_ahead_of_another() -> None:
-    """A node whose clock says something else leads for a while: leases neither end at once, nor last for ever."""
+def test_clock_skew_between_leaders_does_not_affect_leases() -> None:
+    """When a node with a very different clock leads, leases neither expire at once nor last forever."""
     lease, other = op.Acquire("l", "a", 60), op.Acquire("l", "b", 60)
     hour = 3_600_000
     assert answers(
@@ -132,8 +132,8 @@ def test_no_clock_is_ahead_of_another() -> None:
     ]  # fmt: skip
 
 
-def test_a_repeated_request_has_its_effect_once() -> None:
-    """And is answered as it was; one that is older, or of a session that is not known, has none."""
+def test_a_retried_request_takes_effect_once() -> None:
+    """It gets its original answer. An older request, or one of an unknown session, has no effect."""
     add = op.Add("c", 5)
     assert answers(
         op.Open(), op.Request(add, 0, 1, 1), op.Request(add, 0, 1, 1), op.Request(add, 0, 1, 2),
@@ -143,8 +143,8 @@ def test_a_repeated_request_has_its_effect_once() -> None:
     ]  # fmt: skip
 
 
-def test_a_number_stands_for_one_request() -> None:
-    """Another one gets no answer that is not its own; the first may still be repeated, through any node."""
+def test_a_serial_number_identifies_one_request() -> None:
+    """A different request with the same number is rejected. The first one can still be retried through any node."""
     state, found = machine.State(), []
     for clock, (amount, serial) in enumerate([(5, 1), (6, 1), (5, 1), (6, 2)]):
         if not clock:
@@ -154,8 +154,8 @@ def test_a_number_stands_for_one_request() -> None:
     assert found == [op.Count(5), op.Mistaken(), op.Count(5), op.Count(11)]
 
 
-def test_sessions_are_forgotten_from_the_oldest_on() -> None:
-    """So that a store does not grow with every client that it ever had."""
+def test_the_oldest_sessions_are_evicted_first() -> None:
+    """Otherwise the store would grow with every client that it ever had."""
     state = machine.State()
     for _ in range(machine.MAX_SESSIONS + 1):
         state, _ = machine.apply(state, op.Request(op.Open(), 0))

@@ -1,4 +1,4 @@
-"""What a machine does not give, a disk, a port, a permission, is told plainly; and what a node writes, others cannot read."""
+"""Operating system errors about disks, ports and permissions are reported clearly, and a node's files are private."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from impl.storage.disk import DiskError, SQLiteDisk
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """A command: its exit code, and what it prints, in one line."""
+    """Run a command, and return its exit code and its output on one line."""
     done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
     return done.exit_code, " ".join((done.stdout + done.stderr).split())
 
 
 def fails(number: int) -> Callable[..., Any]:
-    """A function that the system refuses."""
+    """Return a function that raises the given `OSError`."""
 
     def refused(file: Path, *_: Any, **__: Any) -> None:
         raise OSError(number, os.strerror(number), str(file))
@@ -47,10 +47,10 @@ def fails(number: int) -> Callable[..., Any]:
         (errno.EIO, "the disk reports an I/O error"),
     ],
 )
-def test_what_keeps_a_node_from_starting_is_no_fault_of_ours(
+def test_an_os_error_in_init_or_start_is_not_an_internal_error(
     number: int, says: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Nor what keeps a cluster from being made; and then nothing is left that would be in the way."""
+    """A failed `init` leaves nothing behind that would block the next attempt."""
     folder = tmp_path / "cluster"
     with monkeypatch.context() as patch:
         patch.setattr("impl.cluster.creation.write", fails(number))
@@ -62,8 +62,8 @@ def test_what_keeps_a_node_from_starting_is_no_fault_of_ours(
     assert (code, "`n2` failed to start" in text, says in text) == (2, True, True), text
 
 
-def test_a_file_where_a_folder_is_needed_is_named(tmp_path: Path) -> None:
-    """And the other way round."""
+def test_a_file_where_a_folder_is_needed_is_reported(tmp_path: Path) -> None:
+    """So is a folder where a file is needed."""
     (tmp_path / "file").touch()
     code, text = run("cluster", "init", cluster=tmp_path / "file" / "cluster")
     assert (code, "a file where a folder is needed" in text) == (2, True), text
@@ -87,8 +87,8 @@ sys.stdin.read()
 """
 
 
-def test_a_database_that_another_program_has_open_is_not_used(tmp_path: Path) -> None:
-    """`sqlite3` in another window, say."""
+def test_a_database_that_another_program_has_open_is_refused(tmp_path: Path) -> None:
+    """For example, `sqlite3` may be running in another terminal."""
     opened = SQLiteDisk(tmp_path)
     opened.write({"a": b"1"})
     opened.close()
@@ -106,15 +106,15 @@ def test_a_database_that_another_program_has_open_is_not_used(tmp_path: Path) ->
 
 @pytest.fixture
 def careless() -> Iterator[None]:
-    """New files are for everybody, if nothing else is said."""
+    """Set a umask of 0, so that new files are world-readable by default."""
     before = os.umask(0)
     yield
     os.umask(before)
 
 
 @pytest.mark.usefixtures("careless")
-def test_only_its_owner_can_read_what_a_node_has(tmp_path: Path) -> None:
-    """Data, keys, journals and logs; also where an earlier version has let others in."""
+def test_only_the_owner_can_read_a_nodes_files(tmp_path: Path) -> None:
+    """This covers data, keys, journals and logs, even if an earlier version left them readable."""
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "causal-store")
     cluster = settings.read(folder)
@@ -131,8 +131,7 @@ def test_only_its_owner_can_read_what_a_node_has(tmp_path: Path) -> None:
                 file.chmod(0o777 if file.is_dir() else 0o644)
 
 
-def test_a_port_that_is_taken_is_named_with_its_setting(tmp_path: Path) -> None:
-    """By whichever program."""
+def test_a_port_in_use_is_reported_with_its_setting(tmp_path: Path) -> None:
     make(tmp_path / "cluster", ["n1"], "store")
     address = settings.read(tmp_path / "cluster").nodes["n1"].clients
     with socket.create_server((address.host, address.port)):
@@ -143,15 +142,15 @@ def test_a_port_that_is_taken_is_named_with_its_setting(tmp_path: Path) -> None:
 
 
 def ports_of(folder: Path) -> list[int]:
-    """Make a cluster; the ports that it has got."""
+    """Create a cluster, and return the ports that it was assigned."""
     make(folder, ["n1", "n2"], "store")
     return [
         place.port for node in settings.read(folder).nodes.values() for place in (node.peers, node.clients)
     ]
 
 
-def test_clusters_get_ports_that_nobody_else_gets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also if they are made at the same time, and do not run; until they are deleted."""
+def test_clusters_get_distinct_ports(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """This holds for stopped clusters that are created concurrently. Deleting a cluster frees its ports."""
     monkeypatch.setattr(ports, "SPAN", 200)
     monkeypatch.setattr(ports.tempfile, "gettempdir", lambda: str(tmp_path))
     with ProcessPoolExecutor(3) as pool:
@@ -181,10 +180,10 @@ def test_clusters_get_ports_that_nobody_else_gets(tmp_path: Path, monkeypatch: p
         ("49152 65535", (20_000, 30_000)),
     ],
 )
-def test_ports_lie_below_those_that_the_system_lends(
+def test_ports_are_below_the_ephemeral_range(
     lent: str, expected: tuple[int, int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Where it leaves some."""
+    """This applies if the system leaves enough room there."""
     (tmp_path / "range").write_text(lent.replace(" ", "\t"))
     monkeypatch.setattr(ports, "EPHEMERAL_RANGE_FILE", tmp_path / "range")
     assert (ports.port_range().start, ports.port_range().stop) == expected

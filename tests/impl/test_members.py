@@ -1,4 +1,4 @@
-"""Who the nodes of a running store are: numbers, what is written of them, and whom a server counts with."""
+"""Membership of a running store: node numbers, stored configurations, and which nodes a server counts."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ WRITE = Entry(1, NO_OP)  # type: ignore[arg-type]  # bytes in a running server
 
 
 def entry(configuration: Members, term: int = 1) -> Any:
-    """The entry of a change."""
+    """Build the log entry of a configuration change."""
     return Entry(term, configuration)  # type: ignore[arg-type]  # an entry holds either
 
 
@@ -52,8 +52,8 @@ def leading(*entries: Any, commit: int) -> Any:
     )
 
 
-def test_whoever_joins_gets_the_next_number() -> None:
-    """Also if the last one has left: a number belongs to one node for ever."""
+def test_a_joining_node_gets_the_next_number() -> None:
+    """A number is never reused, even after its node has left."""
     leader = leading(WRITE, commit=1)
     assert PROTOCOL.request(ONE, leader, MORE) is not None
     seventh = members([ONE, TWO, THREE], [Node(7)], 7, [])
@@ -75,8 +75,8 @@ def test_a_leader_keeps_track_of_a_new_member_and_not_of_a_former_one() -> None:
     assert follower.role is Role.FOLLOWER
 
 
-def test_whoever_is_no_member_does_not_count_itself() -> None:
-    """It knows the first configuration alone, and one vote more would be no majority of that."""
+def test_a_non_member_does_not_count_its_own_vote() -> None:
+    """It knows only the initial configuration, and needs a majority of those nodes."""
     asking, _ = PROTOCOL.timeout(FOUR, PROTOCOL.boot(FOUR), Timer.ELECTION)
     one, _ = PROTOCOL.receive(FOUR, asking, ONE, PreVoteReply(1, True))
     assert (one.role, one.current_term) == (Role.FOLLOWER, 0)
@@ -84,8 +84,7 @@ def test_whoever_is_no_member_does_not_count_itself() -> None:
     assert two.role is Role.CANDIDATE
 
 
-def test_a_log_knows_its_latest_configuration_wherever_it_is_cut() -> None:
-    """In the snapshot, among the entries, or taken back."""
+def test_a_log_knows_its_latest_configuration_after_truncation_or_compaction() -> None:
     fewer = members([ONE, TWO, THREE], [], 4, [])
     log = log_of(WRITE, entry(MORE), WRITE, entry(fewer))
     known = [None, None, MORE, MORE, fewer]
@@ -98,8 +97,8 @@ def test_a_log_knows_its_latest_configuration_wherever_it_is_cut() -> None:
     assert CompactedLog(log.compacted(1).snapshot, log.compacted(1).entries).changed_at == 4
 
 
-def test_a_store_that_never_changed_writes_what_released_versions_read() -> None:
-    """A request is bytes, a node has its name, and a snapshot has three fields."""
+def test_a_store_without_membership_changes_keeps_the_released_format() -> None:
+    """A command is bytes, a node is encoded by its name, and a snapshot has three fields."""
     snapshot = log_of(WRITE).compacted(1)
     told = CODEC.plain(InstallSnapshot(1, snapshot), InstallSnapshot)  # type: ignore[arg-type]
     assert {*told["snapshot"]} == {"length", "last", "state"}
@@ -107,7 +106,7 @@ def test_a_store_that_never_changed_writes_what_released_versions_read() -> None
     assert CODEC.plain(TWO, Node) == "n2"
 
 
-def test_configurations_come_back_from_messages_and_disks() -> None:
+def test_configurations_round_trip_through_messages_and_storage() -> None:
     log = log_of(WRITE, entry(MORE)).compacted(2)
     sent = CODEC.pack(InstallSnapshot(1, log), InstallSnapshot)  # type: ignore[arg-type]
     assert CODEC.unpack(sent, InstallSnapshot).snapshot.configuration == MORE
@@ -121,13 +120,13 @@ def test_configurations_come_back_from_messages_and_disks() -> None:
 
 
 @pytest.mark.parametrize("command", [1, "text", {"voters": [1]}, None])
-def test_nothing_else_is_a_command(command: Any) -> None:
+def test_a_malformed_command_is_rejected(command: Any) -> None:
     with pytest.raises(Malformed):
         CODEC.value({"term": 1, "command": command}, Entry)
 
 
-def test_a_node_that_leaves_is_known_until_that_is_committed() -> None:
-    """Its vote may be needed until then, and afterwards it is heard no more."""
+def test_a_removed_node_stays_in_the_roster_until_the_removal_commits() -> None:
+    """Its vote may be needed until then. Afterwards its messages are refused."""
     roster, told = Roster(NAMES, dict.fromkeys(NAMES.values(), "https://h:0")), list[Any]()
     roster.subscribe(told.append)
     roster.follow(MORE, is_settled=True)
@@ -147,8 +146,8 @@ def test_a_node_that_leaves_is_known_until_that_is_committed() -> None:
     assert (roster.name(FOUR), roster.url(FOUR)) == ("n4", "https://h:2")
 
 
-def test_a_later_node_is_heard_before_the_log_knows_it() -> None:
-    """It may be the leader: all others that a new node has heard of may have left."""
+def test_a_newer_node_is_accepted_before_the_log_lists_it() -> None:
+    """It may be the leader, and all other nodes that a new node knows may have left."""
     roster, told = Roster(NAMES, {}), list[Any]()
     roster.subscribe(told.append)
     roster.meet("n5.5", "h:5")
@@ -160,8 +159,8 @@ def test_a_later_node_is_heard_before_the_log_knows_it() -> None:
     assert roster.is_former("n5.5")
 
 
-def test_each_step_knows_to_whom_it_sends() -> None:
-    """Also if a later step of the same batch takes back the entry that has named a node."""
+def test_the_roster_knows_the_recipients_of_every_step() -> None:
+    """This holds even if a later step of the batch truncates the entry that added a recipient."""
     parts, roster = store_parts(ONE), Roster(NAMES, {})
     service: Any = Replicated(EMPTY, roster=roster)
     parts.node.handle(service.start(parts.node, {}))
@@ -181,8 +180,8 @@ def test_each_step_knows_to_whom_it_sends() -> None:
     assert roster.members is initial_members(3)
 
 
-def test_nobody_is_dismissed_before_the_removal_is_written() -> None:
-    """Whoever votes alone commits a removal at once, and a crash may still take it back."""
+def test_no_node_is_dropped_before_its_removal_is_written() -> None:
+    """A sole voter commits a removal at once, but a crash could still undo it."""
     parts, roster = store_parts(ONE), Roster(NAMES, {})
     service: Any = Replicated(EMPTY, roster=roster)
     parts.node.states[""] = evolve(

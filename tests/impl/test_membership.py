@@ -1,4 +1,4 @@
-"""Nodes of a running store come and go: clients notice nothing, and what cannot be done is refused with the reason."""
+"""Nodes join and leave a running store without disturbing clients, and an impossible change is refused with the reason."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ ANSWERS = 60
 
 
 def run(folder: Path, command: str, code: int = 0) -> str:
-    """What `quorate cluster` prints, in one line."""
+    """Run `quorate cluster`, check its exit code, and return its output on one line."""
     done = CliRunner().invoke(
         group, ["cluster", *command.split(), "--cluster", str(folder)], prog_name="quorate"
     )
@@ -43,7 +43,7 @@ def run(folder: Path, command: str, code: int = 0) -> str:
 
 @contextmanager
 def cluster_in(folder: Path, nodes: int = 3, *, journal: bool = True) -> Iterator[Path]:
-    """A running cluster whose nodes usually keep journals."""
+    """Run a cluster, by default with journals."""
     make(folder, [f"n{number}" for number in range(1, nodes + 1)], "store")
     cluster = evolve(settings.read(folder), journal=journal)
     settings.write(folder, cluster)
@@ -61,7 +61,7 @@ def members(folder: Path) -> dict[str, bool]:
         return {label: member["votes"] for label, member in operator.fetch_membership().members.items()}
 
 
-def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
+def test_nodes_join_and_leave_while_clients_write(tmp_path: Path) -> None:
     """One node loses its disk and is replaced, two join, two leave, one of which may lead."""
     with cluster_in(tmp_path / "cluster") as folder:
         clients = Clients(StoreWorkload(folder), 3, seed=1)
@@ -88,7 +88,7 @@ def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
             assert "/n1. Delete that folder" in told
             assert "n3: removed. 3 nodes, 2 are a majority" in run(folder, "remove n3")
             answers()
-            run(folder, "add n6")  # which knows none of the nodes that are left
+            run(folder, "add n6")  # n6 knows none of the remaining nodes
             run(folder, "remove n4")
         finally:
             clients.stop()
@@ -96,7 +96,7 @@ def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
         assert [*settings.read(folder).nodes] == ["n2", "n5", "n6"]
         assert [name for name in ("n1", "n3") if local.running(folder, name)] == []
         run(folder, "stop")
-        run(folder, "start")  # all that they know of each other is on their disks
+        run(folder, "start")  # after a restart, they know each other only from their disks
         with StoreClient(folder) as store:
             assert store.put("after", b"").is_success
         run(folder, "stop")
@@ -105,8 +105,8 @@ def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
         assert code == 0, text
 
 
-def test_what_cannot_be_done_is_refused_with_the_reason(tmp_path: Path) -> None:
-    """And changes nothing."""
+def test_an_impossible_change_is_refused_with_the_reason(tmp_path: Path) -> None:
+    """The membership stays as it was."""
     with cluster_in(tmp_path / "cluster", nodes=2) as folder:
         run(folder, "add n3")
         before = members(folder)
@@ -125,15 +125,15 @@ def test_what_cannot_be_done_is_refused_with_the_reason(tmp_path: Path) -> None:
         assert members(folder) == {"n1": True}
 
 
-def test_a_removed_node_says_so_and_ends(tmp_path: Path) -> None:
-    """Also if it was away when it was removed, and its machine knows nothing of that."""
+def test_a_removed_node_logs_its_removal_and_exits(tmp_path: Path) -> None:
+    """Here the node was down when it was removed, and its own files do not record the removal."""
     with cluster_in(tmp_path / "cluster") as folder:
         before = settings.read(folder)
         local.stop(folder, ["n3"])
         run(folder, "remove n3")
         (folder / "n3" / "removed").unlink()
         settings.write(folder, before)
-        with suppress(CallError):  # it may end before it listens
+        with suppress(CallError):  # it may exit before it listens
             local.start(folder, before, ["n3"])
         while local.running(folder, "n3") is not None:
             time.sleep(0.05)
@@ -143,8 +143,8 @@ def test_a_removed_node_says_so_and_ends(tmp_path: Path) -> None:
         assert members(folder) == {"n1": True, "n2": True, "n3.4": True}
 
 
-def test_an_interrupted_change_goes_on(tmp_path: Path) -> None:
-    """From wherever it was interrupted: a node has joined, and nobody knows its folder."""
+def test_an_interrupted_change_can_be_resumed(tmp_path: Path) -> None:
+    """Here the node has joined as a learner, but its folder was never created."""
     with cluster_in(tmp_path / "cluster") as folder:
         place = {"name": "n4", "peers": "127.0.0.1:19991", "clients": "127.0.0.1:19992", "replaces": None}
         with Operator(folder) as operator:
@@ -158,8 +158,8 @@ def test_an_interrupted_change_goes_on(tmp_path: Path) -> None:
         assert "n4: removed. 3 nodes, 2 are a majority" in run(folder, "remove n4")
 
 
-def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None:
-    """The learner starts late, and then it alone has to tell what the store holds."""
+def test_a_new_node_catches_up_from_a_snapshot_and_a_long_log(tmp_path: Path) -> None:
+    """The learner starts late. An export of its folder alone must then contain all of the data."""
     with cluster_in(tmp_path / "cluster", journal=False) as folder, StoreClient(folder) as store:
         values = {f"long {number}": os.urandom(100_000) for number in range(30)}
         place = {"name": "n4", "peers": "127.0.0.1:19993", "clients": "127.0.0.1:19994", "replaces": None}
@@ -184,8 +184,8 @@ def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None
         run(again, "stop")
 
 
-def test_clients_that_run_on_follow_new_nodes_and_a_new_authority(tmp_path: Path) -> None:
-    """None of the nodes that they began with is left."""
+def test_long_lived_clients_follow_new_nodes_and_a_new_authority(tmp_path: Path) -> None:
+    """None of the nodes that they started with is left."""
     with (
         cluster_in(tmp_path / "cluster", 1, journal=False) as folder,
         StoreClient(folder, 30) as writer,
@@ -222,7 +222,9 @@ def test_a_client_does_not_follow_another_cluster_in_its_folder(tmp_path: Path) 
 
 
 @pytest.mark.parametrize(("runs", "is_lost"), [("2 of 3 nodes run", False), ("1 of 3 nodes run", True)])
-def test_a_change_speaks_of_lost_nodes_only_without_a_majority(tmp_path, monkeypatch, runs, is_lost) -> None:
+def test_a_failed_change_mentions_lost_nodes_only_without_a_majority(
+    tmp_path, monkeypatch, runs, is_lost
+) -> None:
     def unanswered(*_, **__):
         raise Unanswered("the request timed out", runs=runs, has_majority=not is_lost)
 

@@ -1,4 +1,4 @@
-"""A change of the members that is not committed may be undone by another leader, so no answer may rest on it."""
+"""Another leader may undo an uncommitted membership change, so no response may depend on one."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ REMOVED = members([ONE, TWO], [], 3, [])
 
 
 async def asked(leader: Any, method: str, path: str, body: Any) -> httpx.Response:
-    """The answer of a leader to a request about its members."""
+    """Send a request to the leader's membership routes, and return the response."""
     routes = Membership(StoreNode(leader, leader.service, leader.service._roster)).routes
     handlers: Any = {Refused: handle_refusal, HTTPException: handle_http_error}
     transport = httpx.ASGITransport(Starlette(routes=routes, exception_handlers=handlers))
@@ -45,10 +45,10 @@ async def asked(leader: Any, method: str, path: str, body: Any) -> httpx.Respons
     [(ADDED, "POST", ""), (REMOVED, "DELETE", "/n3"), (REMOVED, "GET", "")],
     ids=["join", "leave", "show"],
 )
-def test_a_change_that_is_not_committed_is_not_done(
+def test_an_uncommitted_change_is_not_reported_as_done(
     change: Any, method: str, path: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Otherwise a node would start under a number that another leader gives to another node, or stop as a member."""
+    """Otherwise a node could start with a number that a later leader reassigns, or stop while still a member."""
     monkeypatch.setattr(membership_route, "RESPONSE_TIMEOUT_S", 0.05)
 
     async def run() -> httpx.Response:
@@ -71,8 +71,8 @@ def test_a_change_that_is_not_committed_is_not_done(
 
 
 @pytest.mark.parametrize("kind", ["peers", "clients"])
-def test_an_address_that_nobody_can_use_never_gets_into_the_log(kind: str, tmp_path: Path) -> None:
-    """Every node reads it there, at each start again."""
+def test_an_invalid_address_never_gets_into_the_log(kind: str, tmp_path: Path) -> None:
+    """Every node would read it from the log again at each start."""
 
     async def run() -> None:
         hosts = Hosts(tmp_path)

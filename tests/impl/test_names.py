@@ -1,4 +1,4 @@
-"""Any text is a name: what is written under it is there, and under no other one."""
+"""Any string can be a key, and no two different strings refer to the same entry."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ async def listening(address: Any, app: Any) -> Any:
 
 
 async def serve(server: Any, over: Event) -> None:
-    """Let clients in until it is over."""
+    """Serve clients until `over` is set."""
     server.open()
     while not over.is_set():
         await asyncio.sleep(0.01)
@@ -82,7 +82,7 @@ async def serve(server: Any, over: Event) -> None:
 
 
 def neighbours(name: str) -> set[str]:
-    """Names that somebody could take for this one."""
+    """Return the names that careless escaping or normalisation could confuse with this one."""
     found = {
         name + "\n",
         name.strip(),
@@ -96,7 +96,7 @@ def neighbours(name: str) -> set[str]:
 
 
 def is_alone(store: StoreClient, name: str) -> None:
-    """See that an entry and its neighbours have nothing to do with each other."""
+    """Assert that an entry is independent of the entries with similar names."""
     others = sorted(neighbours(name))
     assert store.put(name, b"mine").is_success
     for other in others:
@@ -112,19 +112,19 @@ def is_alone(store: StoreClient, name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ODD, ids=[ascii(name)[:20] for name in ODD])
-def test_an_odd_name_is_a_name(store: StoreClient, name: str) -> None:
+def test_an_unusual_name_is_distinct_from_similar_ones(store: StoreClient, name: str) -> None:
     is_alone(store, name)
 
 
 @settings(max_examples=25, deadline=None, derandomize=True, database=None)
 @given(some.text(min_size=1, max_size=20))
-def test_any_text_is_a_name(store: StoreClient, name: str) -> None:
+def test_any_string_is_a_valid_name(store: StoreClient, name: str) -> None:
     is_alone(store, name)
 
 
 @settings(max_examples=10, deadline=None, derandomize=True, database=None)
 @given(some.text(min_size=1, max_size=20))
-def test_counters_and_locks_have_names_of_the_same_kind(store: StoreClient, name: str) -> None:
+def test_counters_and_locks_accept_the_same_names(store: StoreClient, name: str) -> None:
     before = [store.add(each, 0).json()["value"] for each in (name, name + "\n")]
     assert store.add(name, 1).json()["value"] == before[0] + 1
     assert store.add(name + "\n", 0).json()["value"] == before[1]
@@ -137,14 +137,13 @@ def test_counters_and_locks_have_names_of_the_same_kind(store: StoreClient, name
 
 
 @pytest.mark.parametrize("name", ["\ud800", "a\udcff", "k" * 64_000, "\N{GRINNING FACE}" * 6_000])
-def test_what_can_be_no_name_is_refused(store: StoreClient, name: str) -> None:
-    """By the client, who knows why."""
+def test_the_client_rejects_an_invalid_name(store: StoreClient, name: str) -> None:
     for ask in (store.get, store.list, lambda name: store.put(name, b""), lambda name: store.add(name, 1)):
         with pytest.raises(CallError, match=r"is not valid Unicode|is too long"):
             ask(name)
 
 
-def test_no_text_is_refused_where_json_holds_texts(store: StoreClient) -> None:
+def test_invalid_unicode_is_rejected_in_json_fields(store: StoreClient) -> None:
     with pytest.raises(CallError, match="is not valid UTF-8"):
         store.swap("a", "\udcff", None)
     with pytest.raises(CallError, match="is not valid UTF-8"):
@@ -164,7 +163,7 @@ def test_an_empty_name_is_refused(store: StoreClient) -> None:
 @pytest.mark.parametrize(
     ("path", "status"),
     [
-        ("/v1/kv/a?b=c", 422),  # somebody has not escaped a question mark: that is another entry
+        ("/v1/kv/a?b=c", 422),  # an unescaped question mark would address another entry
         ("/v1/kv/%ED%A0%80", 422),
         ("/v1/kv/a%FF", 422),
         ("/v1/kv?prefix=%FF", 422),
@@ -174,7 +173,9 @@ def test_an_empty_name_is_refused(store: StoreClient) -> None:
         ("/v1/sessions%0A", 404),
     ],
 )
-def test_what_was_not_meant_is_not_done(store: StoreClient, path: str, status: int) -> None:
+def test_a_badly_escaped_path_is_rejected_and_changes_nothing(
+    store: StoreClient, path: str, status: int
+) -> None:
     assert store.put("a", b"1").is_success
     assert store.persist("GET", path).status_code == status
     if path.startswith("/v1/kv/"):
@@ -183,8 +184,8 @@ def test_what_was_not_meant_is_not_done(store: StoreClient, path: str, status: i
     assert store.get("a").content == b"1"
 
 
-def test_a_name_that_is_too_long_is_told_by_the_server(store: StoreClient) -> None:
-    """Whatever the client thinks of it."""
+def test_the_server_rejects_a_name_that_is_too_long(store: StoreClient) -> None:
+    """The request bypasses the client's own check."""
     answer = store.persist("GET", "/v1/kv/" + "k" * 65_000)
     assert (answer.status_code, "64,000 bytes" in answer.text) == (414, True)
 
@@ -192,13 +193,13 @@ def test_a_name_that_is_too_long_is_told_by_the_server(store: StoreClient) -> No
 @settings(derandomize=True, database=None)
 @given(some.text(max_size=30), some.text(alphabet=":abYSBi", max_size=12))
 def test_no_two_names_share_a_register(one: str, other: str) -> None:
-    """And each fits into a frame."""
+    """Each encoded name is also a valid instance name in a frame."""
     for name in (one, other, instance_of(one), instance_of(other), "::" + other):
         assert INSTANCE.fullmatch(instance_of(name))
         assert name_of(instance_of(name)) == name
 
 
-def test_registers_keep_the_names_that_they_had() -> None:
+def test_existing_register_names_are_encoded_as_before() -> None:
     for name in ("a", "a:b", "::a", "x" * 200, "..", "@._-"):
         assert instance_of(name) == name
     for name in ("x" * 201, "\xe9" * 100):

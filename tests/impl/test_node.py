@@ -1,4 +1,4 @@
-"""The loop of a node keeps the contract of effects, and knows no protocol."""
+"""A node's event loop honours the contract of effects, and is independent of any protocol."""
 
 from __future__ import annotations
 
@@ -44,8 +44,8 @@ class World:
         return [Input("", event) for event in events]
 
 
-def test_what_a_step_has_changed_is_written_before_anything_is_sent() -> None:
-    """Of all steps that are taken together."""
+def test_changes_are_written_before_anything_is_sent() -> None:
+    """This applies to all steps of a batch."""
     elected = [Timeout(Timer.ELECTION), Receive(OTHER, VoteReply(1, granted=True))]
     world = World([elected, [Receive(OTHER, AppendEntries(2, 0, 0, (), 0))]])
     with pytest.raises(Over):
@@ -54,8 +54,8 @@ def test_what_a_step_has_changed_is_written_before_anything_is_sent() -> None:
     assert world.done == ["write", "write", *votes, *entries, "write", "AppendReply"]
 
 
-def test_a_timer_that_was_set_anew_has_not_fired() -> None:
-    """Though it had, while the node was busy; and one that was cancelled neither."""
+def test_a_stale_timeout_is_ignored() -> None:
+    """A timer may expire while the node is busy, and be reset or cancelled before the timeout is handled."""
     node = Node(PROTOCOL, ME)
     heartbeat = Input("", Receive(OTHER, AppendEntries(1, 0, 0, (), 0)))
     fired = Input("", Timeout(Timer.ELECTION), timer_version=1)  # set once, by the start
@@ -64,14 +64,14 @@ def test_a_timer_that_was_set_anew_has_not_fired() -> None:
     assert len(node.handle([Input("", Timeout(Timer.HEARTBEAT))]).steps) == 0
 
 
-def test_a_request_that_cannot_be_taken_is_told_apart() -> None:
-    """It is no step."""
+def test_a_request_that_is_not_enabled_is_refused() -> None:
+    """It does not count as a step."""
     batch = Node(PROTOCOL, ME).handle([Input("", Request(b"x"))])
     assert (len(batch.steps), [refused.event for refused in batch.refused]) == (1, [Request(b"x")])
 
 
-def test_the_loop_is_short_and_knows_nothing_but_the_language() -> None:
-    """No protocol can hide in it."""
+def test_the_loop_is_short_and_imports_only_the_language() -> None:
+    """So no protocol logic can hide in it."""
     tree = ast.parse(Path(impl.node.__file__).read_text())
     imported = {node.module for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)}
     assert imported == {

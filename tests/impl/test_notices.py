@@ -1,4 +1,4 @@
-"""The log says once what somebody has to do, however long it lasts."""
+"""A problem that needs an operator is logged once, however long it lasts."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ class Told:
         return found
 
 
-def test_trouble_that_lasts_is_told_once() -> None:
-    """An election is over before the third look, and no trouble."""
+def test_a_lasting_problem_is_logged_once() -> None:
+    """An election ends before the third check, so it is not logged as a problem."""
     told = Told()
     notices = HealthLogger(told)
     for trouble in (STARTS, STARTS, "", "", "a", "a", "", *"aaaa", *"bbb", "a", "", ""):
@@ -38,8 +38,8 @@ def test_trouble_that_lasts_is_told_once() -> None:
     ]
 
 
-def test_each_share_of_the_size_is_told_once() -> None:
-    """Also if the size goes up and down around it; and again after much was deleted."""
+def test_each_size_threshold_is_logged_once() -> None:
+    """Hovering around a threshold does not repeat the warning, but crossing it after a large deletion does."""
     told = Told()
     notices = HealthLogger(told)
     for size in (10, 49, 50, 49, 51, 60, 76, 74, 76, 96, 97, 100, 20, 55):
@@ -47,8 +47,8 @@ def test_each_share_of_the_size_is_told_once() -> None:
     assert [details["percent"] for _, details in told.lines[1:]] == [50, 76, 96, 55]
 
 
-def test_a_certificate_that_expires_is_told_at_each_of_some_days() -> None:
-    """And a new one ends that."""
+def test_an_expiring_certificate_is_logged_once_per_threshold() -> None:
+    """A new certificate ends the warnings."""
     told, now = Told(), datetime.now(UTC)
     notices = HealthLogger(told)
     notices.update(Vitals(), now + timedelta(days=31))

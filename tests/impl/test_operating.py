@@ -1,4 +1,4 @@
-"""What somebody at night relies on: the alerts of the docs, and running nodes that take over certificates."""
+"""What an on-call operator relies on: the documented alerts, and reloading certificates on running nodes."""
 
 from __future__ import annotations
 
@@ -34,9 +34,9 @@ def rules() -> dict[str, str]:
 
 
 def fires(expression: str, before: list[Sample], now: list[Sample]) -> bool:
-    """Whether a rule is true of some node, or of all together.  This knows as much of PromQL as the docs need.
+    """True if a rule fires for one node or for the cluster. This implements only the PromQL that the docs use.
 
-    An interval lies between the two samples.
+    `rate` and `increase` are computed from the difference between the two samples.
     """
     most = r'max((every["\1"] for every in now if "\1" in every), default=float("nan"))'
     expression = re.sub(r'max by \(job\) \((\w+)(?:\{job="quorate"\})?\)', most, expression)
@@ -81,7 +81,7 @@ def sample(folder: Path, name: str) -> Sample:
 
 
 def until_ready(folder: Path, name: str, status: int) -> httpx.Response:
-    """Ask for the health of a node, without a token, until it is as expected."""
+    """Poll a node's readiness, without a token, until it has the expected status."""
     url = f"https://{settings.read(folder).nodes[name].clients}/readyz"
     while True:
         answer = httpx.get(url, verify=files.client_tls_context(folder))
@@ -104,8 +104,8 @@ FIRES: Mapping[str, Mapping[str, float]] = {
 """What makes each alert fire."""
 
 
-def test_no_alert_fires_without_a_reason_and_each_with_one(cluster: Path) -> None:
-    """On the metrics of real nodes, of which a few numbers are changed."""
+def test_each_alert_fires_on_its_condition_and_none_on_a_healthy_cluster(cluster: Path) -> None:
+    """The test takes the metrics of real nodes, and changes a few values for each alert."""
     for name in NODES:
         until_ready(cluster, name, 200)
     before = [sample(cluster, name) for name in NODES]
@@ -120,8 +120,8 @@ def test_no_alert_fires_without_a_reason_and_each_with_one(cluster: Path) -> Non
         assert fires(alerts[alert], before, [{**node, **change} for node in now]), alert
 
 
-def test_a_cluster_of_which_no_node_runs_has_no_leader() -> None:
-    """Then there are no metrics either, and a rule about them alone is silent."""
+def test_the_no_leader_alert_fires_when_all_nodes_are_down() -> None:
+    """There are no metrics then, so a rule that used only the nodes' metrics would stay silent."""
     silent = [{"up": 0.0}] * 3
     assert fires(rules()["QuorateHasNoLeader"], silent, silent)
 
@@ -133,13 +133,13 @@ def test_every_metric_of_the_page_exists(cluster: Path) -> None:
 
 
 def shown(folder: Path, name: str) -> str:
-    """The certificate that a node shows to clients."""
+    """Return the certificate that a node presents to clients."""
     address = settings.read(folder).nodes[name].clients
     return ssl.get_server_certificate((address.host, address.port))
 
 
-def test_a_running_node_shows_its_new_certificate(cluster: Path) -> None:
-    """Within seconds, or at once upon SIGHUP, which ends no node."""
+def test_a_running_node_reloads_its_certificate(cluster: Path) -> None:
+    """It does so within seconds, or at once on SIGHUP, which does not terminate the node."""
     pid, before = local.running(cluster, "n1"), shown(cluster, "n1")
     assert pid is not None
     certificates.renew(cluster, "n1")
@@ -152,8 +152,8 @@ def test_a_running_node_shows_its_new_certificate(cluster: Path) -> None:
         assert client.status("n1")["role"] in {"leader", "follower"}
 
 
-def test_the_last_node_alone_raises_the_alert(cluster: Path) -> None:
-    """Also if it led: then it steps down.  With the others, all is well again."""
+def test_the_last_running_node_raises_the_no_leader_alert(cluster: Path) -> None:
+    """It was the leader, and steps down. It becomes ready again when the others return."""
     with StoreClient(cluster) as client:
         leader = next(name for name in NODES if client.status(name)["role"] == "leader")
     others = [name for name in NODES if name != leader]

@@ -1,4 +1,4 @@
-"""What a node does on the machine that it runs on: the ports that it takes, and the small files that it writes."""
+"""How a node uses its machine: ports, and the small files that it writes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from impl.storage.atomic_files import write_atomically
 from impl.storage.disk import DiskError
 
 
-def test_a_port_is_free_until_somebody_listens() -> None:
+def test_a_port_is_free_unless_a_socket_listens_on_it() -> None:
     with socket.socket() as server:
         server.bind((LOCAL, 0))
         port = server.getsockname()[1]
@@ -27,7 +27,7 @@ def test_a_port_is_free_until_somebody_listens() -> None:
     assert is_free(port)
 
 
-def test_a_small_file_is_for_its_owner_and_replaces_the_old_one(tmp_path: Path) -> None:
+def test_an_atomic_write_replaces_the_file_and_keeps_it_private(tmp_path: Path) -> None:
     file = tmp_path / "born"
     write_atomically(file, "first")
     write_atomically(file, "second")
@@ -36,8 +36,10 @@ def test_a_small_file_is_for_its_owner_and_replaces_the_old_one(tmp_path: Path) 
     assert [*tmp_path.iterdir()] == [file]
 
 
-def test_a_node_remembers_whose_data_it_has(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It ends rather than run for another service, or without what it has promised."""
+def test_a_node_records_the_service_and_cluster_of_its_data(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It refuses to run for another service or cluster, or without its database."""
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "causal-store")
 

@@ -1,4 +1,4 @@
-"""MessagePack in parts is the same as in one go."""
+"""Packing MessagePack in chunks gives the same bytes as packing it at once."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from specs.store.machine import State
 
 
 @pytest.mark.parametrize("length", [0, 1, 255, 256, 65_535, 65_536, 3 * CHUNK_BYTES])
-def test_a_binary_value_stays_in_parts(length: int) -> None:
-    """With the header that its length has."""
+def test_a_chunked_binary_value_packs_to_the_same_bytes(length: int) -> None:
+    """The header depends on the total length."""
     value = bytes(length)
     plain = {"few": [1, value, None], "many": [["k", value[:9]]] * LONG_LIST, "nothing": {}}
     parts = {**plain, "few": [1, Chunks((value[:7], value[7:])), None]}
     assert b"".join(pack_in_chunks(parts)) == msgpack.packb(plain)
 
 
-def test_a_snapshot_is_the_same_in_parts() -> None:
-    """Released versions get the same bytes, and no part is much longer than the longest value."""
+def test_a_chunked_snapshot_packs_to_the_same_bytes() -> None:
+    """Released versions can read the result, and no chunk exceeds the chunk size by much more than one value."""
     state = State()
     for number in range(300):
         command = encode_command(op.Put(f"k{number}", bytes(1000)), read_ms=0, clock=0)

@@ -27,7 +27,7 @@ LENGTH = 100
 
 
 def leader(first: int, backers: set[Node]) -> Any:
-    """It has committed its log, and `TWO` lacks the entries from an index on."""
+    """Return a leader that has committed its log, while `TWO` lacks the entries from index `first` on."""
     log = CompactedLog(EMPTY) + (Entry(1, NO_OP),) * LENGTH
     server = evolve(PROTOCOL.boot(ONE), current_term=1, voted_for=ONE, role=Role.LEADER, log=log)
     next_index = Map({ONE: 1, TWO: first, THREE: LENGTH + 1})
@@ -75,7 +75,7 @@ def written(folder: Path, version: int, monkeypatch: pytest.MonkeyPatch) -> Path
 
 
 @pytest.mark.parametrize(("version", "other"), [(3, 4), (4, 3)])
-def test_a_journal_is_explained_by_the_protocol_of_its_version(
+def test_a_journal_is_validated_against_the_protocol_of_its_version(
     version: int, other: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = written(tmp_path, version, monkeypatch)
@@ -84,7 +84,9 @@ def test_a_journal_is_explained_by_the_protocol_of_its_version(
     assert explain([file], None)[1] == 1
 
 
-def test_a_journal_without_probes_is_put_aside(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_journal_of_the_version_without_probes_is_archived(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     content = written(tmp_path, 3, monkeypatch).read_bytes()
     later = written(tmp_path, 4, monkeypatch)
     assert (tmp_path / "journal.3.jsonl").read_bytes() == content

@@ -1,4 +1,4 @@
-"""Nodes get new certificates, and a new authority, while they talk."""
+"""Connected nodes switch to new certificates, and to a new certificate authority, while they run."""
 
 from __future__ import annotations
 
@@ -71,8 +71,8 @@ async def talking(folder: Path) -> AsyncIterator[tuple[Renewed, Renewed]]:
             await node.links.close()
 
 
-def test_a_new_certificate_is_taken_over_once_it_is_whole(tmp_path: Path) -> None:
-    """The connections stay.  Files that do not belong together, or to another node, change nothing."""
+def test_a_new_certificate_is_loaded_once_its_files_are_consistent(tmp_path: Path) -> None:
+    """Connections stay open. A mismatched key, or the certificate of another node, is ignored."""
     folder = tmp_path / "cluster"
 
     async def renew() -> None:
@@ -98,8 +98,8 @@ def test_a_new_certificate_is_taken_over_once_it_is_whole(tmp_path: Path) -> Non
     asyncio.run(renew())
 
 
-def test_an_authority_is_replaced_while_nodes_talk(tmp_path: Path) -> None:
-    """In the end the old one counts no more, also on connections that there are; and the cluster is the same."""
+def test_an_authority_is_replaced_while_nodes_are_connected(tmp_path: Path) -> None:
+    """In the end even open connections no longer trust the old one. The cluster keeps its identity."""
     folder = tmp_path / "cluster"
 
     async def replace() -> None:
@@ -121,7 +121,7 @@ def test_an_authority_is_replaced_while_nodes_talk(tmp_path: Path) -> None:
             await one.look()
             assert one.opened == 2
             await until(lambda: one.events("connection dropped") and not two.links.connected())
-            assert not one.links.connected()  # two still shows the certificate of the old authority
+            assert not one.links.connected()  # two still presents its old certificate
             await two.look()
             await until(lambda: one.links.connected() and two.links.connected())
             assert certificates.identity(folder / AUTHORITY) == identity

@@ -1,4 +1,4 @@
-"""What the service of the store makes of the time: when servers should send, compact and stand for election."""
+"""The store's scheduling policy: when servers send entries, compact the log and stand for election."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Client:
 
 
 def due(parts: Parts, *events: Any, client: Client | None = None) -> list[Any]:
-    """What a service makes happen after some events."""
+    """Handle some events, and return the events that the service schedules in response."""
     inputs = [Input("", event, client or Client()) for event in events]
     batch = parts.node.handle(inputs, parts.service.timers_before)
     parts.node.handle(parts.service.before_write(batch), batch=batch)
@@ -57,7 +57,7 @@ def due(parts: Parts, *events: Any, client: Client | None = None) -> list[Any]:
 
 
 def transaction(keys: int, prefix: str) -> Request[bytes]:
-    """A request that writes so many keys."""
+    """Build a request that writes the given number of keys."""
     writes = tuple(op.Write(f"{prefix}/{key}", b"") for key in range(keys))
     return Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))
 
@@ -72,8 +72,10 @@ def started(me: Node, max_log: int = 10) -> Parts:
 @pytest.mark.parametrize(
     ("me", "length", "tries"), [(TWO, 1, True), (TWO, 0, False), (ONE, 1, True)], ids=str
 )
-def test_whoever_knows_more_than_a_candidate_stands_itself(me: Node, length: int, tries: bool) -> None:
-    """At once: the other one cannot win, and waiting for both to time out again takes long."""
+def test_a_server_with_a_better_log_than_the_candidate_stands_at_once(
+    me: Node, length: int, tries: bool
+) -> None:
+    """The candidate cannot win, and waiting for another election timeout would be slow."""
     parts = started(me)
     entries = tuple(Entry(1, WRITE) for _ in range(length))
     leader, candidate = (other for other in (ONE, TWO, THREE) if other != me)
@@ -83,7 +85,7 @@ def test_whoever_knows_more_than_a_candidate_stands_itself(me: Node, length: int
 
 
 def leading(max_log: int) -> Parts:
-    """A server that leads in term 1, and whose first entry all have."""
+    """Return the leader of term 1, with its first entry replicated to all servers."""
     parts = started(ONE, max_log)
     due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
     due(parts, Receive(TWO, VoteReply(1, granted=True)))
@@ -91,15 +93,15 @@ def leading(max_log: int) -> Parts:
     return parts
 
 
-def test_a_leader_sends_what_it_is_asked_in_the_same_turn() -> None:
-    """And no second time."""
+def test_a_leader_sends_a_new_entry_in_the_same_batch() -> None:
+    """It does not send the entry a second time."""
     parts = leading(10)
     assert due(parts, Request(WRITE)) == []
     assert parts.service.before_write(parts.node.handle([])) == []
 
 
-def test_a_leader_compacts_when_nobody_lacks_anything() -> None:
-    """Or when it has waited for long."""
+def test_a_leader_compacts_when_all_followers_have_caught_up() -> None:
+    """It also compacts once it has waited long enough for a slow one."""
     parts = leading(2)
     due(parts, Request(WRITE), Request(WRITE))
     assert due(parts, Receive(TWO, AppendReply(1, True, 3))) == []
@@ -137,8 +139,10 @@ def leading_with(connected: list[str], transactions: int, patience: int = 16, ma
 
 
 @pytest.mark.parametrize(("connected", "waits"), [("n3", True), ("n2", False)])
-def test_many_changed_keys_end_only_the_wait_for_a_server_that_is_away(connected: str, waits: bool) -> None:
-    """A server that takes over the store would otherwise need one snapshot after the other."""
+def test_many_changed_keys_force_compaction_only_if_the_lagging_server_is_disconnected(
+    connected: str, waits: bool
+) -> None:
+    """A connected server that is catching up would otherwise need one snapshot after another."""
     parts = leading_with([connected], 20, patience=2)
     assert (Timeout(Compaction.COMPACTION) not in due(parts, Receive(TWO, AppendReply(1, True, 21)))) is waits
     assert Timeout(Compaction.COMPACTION) in due(parts, Receive(THREE, AppendReply(1, True, 21)))
@@ -147,7 +151,7 @@ def test_many_changed_keys_end_only_the_wait_for_a_server_that_is_away(connected
 def after_many_keys(
     connected: list[str], monkeypatch: pytest.MonkeyPatch, first_commit: int = 10
 ) -> tuple[Parts, list[Any]]:
-    """A leader whose followers have just caught up with many changed keys, and what is due."""
+    """Return a leader whose followers have just acknowledged many changed keys, and the events that are due."""
     monkeypatch.setattr("impl.services.store.replicated.MANY_KEYS", 9000)
     parts = leading_with(connected, 10)
     due(parts, Receive(TWO, AppendReply(1, True, first_commit)))
@@ -155,7 +159,7 @@ def after_many_keys(
 
 
 @pytest.mark.parametrize("end", [Receive(TWO, RequestVote(2, 11, 1)), Timeout(Transfer.PATIENCE)], ids=str)
-def test_a_leader_tries_once_to_hand_over_before_a_long_compaction(end: Any, monkeypatch) -> None:
+def test_a_leader_tries_once_to_transfer_leadership_before_a_long_compaction(end: Any, monkeypatch) -> None:
     """The others serve the clients meanwhile."""
     parts, events = after_many_keys(["n2", "n3"], monkeypatch)
     assert events == [Timeout(Transfer.TRANSFER)]
@@ -164,7 +168,7 @@ def test_a_leader_tries_once_to_hand_over_before_a_long_compaction(end: Any, mon
     assert due(parts, end) == [Timeout(Compaction.COMPACTION)]
 
 
-def test_a_leader_whose_followers_have_the_same_compaction_ahead_leads_on(monkeypatch) -> None:
+def test_a_leader_keeps_leading_if_its_followers_face_the_same_compaction(monkeypatch) -> None:
     assert after_many_keys(["n2", "n3"], monkeypatch, first_commit=1)[1] == [Timeout(Compaction.COMPACTION)]
 
 
@@ -172,8 +176,8 @@ def test_a_leader_that_the_majority_needs_compacts_as_the_leader(monkeypatch) ->
     assert after_many_keys(["n2"], monkeypatch)[1] == [Timeout(Compaction.COMPACTION)]
 
 
-def test_a_snapshot_that_is_over_holds_none_that_came_later() -> None:
-    """Whoever still sends it would keep all of them in memory."""
+def test_an_old_snapshot_keeps_no_reference_to_later_ones() -> None:
+    """Otherwise a transfer of the old snapshot would keep all later ones in memory."""
     parts = leading(1)
     first = parts.node.states[""].log.snapshot
     for index in range(2, 5):
@@ -185,8 +189,8 @@ def test_a_snapshot_that_is_over_holds_none_that_came_later() -> None:
     assert first.later == []
 
 
-def test_what_is_not_committed_is_counted() -> None:
-    """So that a leader whom nobody hears does not take requests for ever."""
+def test_uncommitted_bytes_are_counted() -> None:
+    """This lets a partitioned leader stop accepting requests."""
     parts = leading(10)
     service: Any = parts.service
     due(parts, *[Request(WRITE)] * 3)
@@ -195,8 +199,8 @@ def test_what_is_not_committed_is_counted() -> None:
     assert service.waiting.bytes == len(WRITE)
 
 
-def test_a_timer_that_is_not_set_is_not_asked_for_without_end() -> None:
-    """Whoever votes alone commits a long log as it is elected, and sets no timer for compaction then."""
+def test_the_service_does_not_keep_firing_a_timer_that_is_not_set() -> None:
+    """A sole voter commits a long log when it is elected, and has no compaction timer set at that point."""
     protocol = with_store_log(StoreServer)(nodes=1)
     parts = store_parts(ONE, protocol, max_log=2)
     server = protocol.boot(ONE)
@@ -213,8 +217,8 @@ def test_a_timer_that_is_not_set_is_not_asked_for_without_end() -> None:
     assert parts.node.states[""].covered == 7
 
 
-def test_every_client_hears_what_became_of_its_request() -> None:
-    """Also if the log has lost it, and this server leads again and puts another one in its place."""
+def test_every_client_learns_the_outcome_of_its_request() -> None:
+    """Here the entries are overwritten, and the server leads again and appends others at the same indices."""
     parts, client = leading(10), Client()
     due(parts, *[Request(WRITE)] * 3, client=client)
     other = Entry(2, WRITE)
@@ -230,8 +234,8 @@ def test_every_client_hears_what_became_of_its_request() -> None:
 
 
 @pytest.mark.parametrize("entries", [1, 9, 30, 200])
-def test_a_server_that_votes_alone_comes_to_rest_after_its_start(entries: int) -> None:
-    """Its election commits its whole log at once, which may be too long, and no timer lets it compact the log yet."""
+def test_a_sole_voter_becomes_idle_after_it_starts(entries: int) -> None:
+    """Its election commits the whole log at once. The log may be too long, but the compaction timer is not set yet."""
     protocol = with_store_log(StoreServer)(nodes=1)
     parts = store_parts(ONE, protocol)
     booted = protocol.boot(ONE)
@@ -248,8 +252,10 @@ def test_a_server_that_votes_alone_comes_to_rest_after_its_start(entries: int) -
 
 
 @pytest.mark.parametrize(("connected", "most"), [("n3", 20), ("n2", 4)])
-def test_a_leader_keeps_entries_for_whoever_takes_over_many_keys(connected: str, most: int) -> None:
-    """Otherwise that server needs the next snapshot once it has the last one.  One that is away may need it anyway."""
+def test_a_leader_keeps_entries_for_a_server_that_installs_a_large_snapshot(
+    connected: str, most: int
+) -> None:
+    """Otherwise that server would need another snapshot right away. A disconnected server may need one anyway."""
     parts = leading_with([connected], 0, patience=2, max_log=2)
     for key in range(9):
         due(parts, Request(REQUESTS.pack(op.Request(op.Put(f"k{key}", b""), 0), op.Request)))

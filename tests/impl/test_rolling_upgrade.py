@@ -1,4 +1,4 @@
-"""The nodes of a released version are replaced one by one while clients write: nobody sees that."""
+"""Nodes of a released version are upgraded one by one while clients write, and the clients notice nothing."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ class Mixed:
 
 @contextmanager
 def mixed(folder: Path, released: Path) -> Iterator[Mixed]:
-    """A cluster that is stopped in the end."""
+    """A cluster of mixed versions, which is stopped on exit."""
     cluster = Mixed(folder, released)
     try:
         yield cluster
@@ -95,7 +95,7 @@ def mixed(folder: Path, released: Path) -> Iterator[Mixed]:
     indirect=["released"],
 )
 def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, is_first: bool) -> None:
-    """And back again: what they saw is linearizable."""
+    """One node is also downgraded again. The client history must be linearizable."""
     with mixed(tmp_path / "cluster", released) as cluster:
         cluster.start(*NODES, released=True)
         assert psutil.Process(local.running(cluster.folder, "n1")).environ()["PYTHONPATH"] == str(released)
@@ -114,17 +114,17 @@ def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, 
 
 
 def wait_for_answers(clients: Clients) -> None:
-    """Wait until clients have so many answers more."""
+    """Wait until `ANSWERS` more operations have succeeded."""
     seen = len(clients.history)
     with StoreClient(clients._workload._folder, 60) as store:
         while sum(event["type"] == "ok" for event in clients.history[seen:]) < ANSWERS:
             assert store.get("k0").status_code in {200, 404}  # or the cluster is stuck
 
 
-def test_a_server_that_gets_no_pre_vote_from_a_released_one_leads_all_the_same(
+def test_a_server_is_elected_although_a_released_node_sends_no_pre_vote(
     tmp_path: Path, released: Path
 ) -> None:
-    """One node is down, one is of the released version and lacks entries: only the third can lead."""
+    """One node is down, and one runs the released version and lacks entries, so only the third can lead."""
     with mixed(tmp_path / "cluster", released) as cluster:
         cluster.start("n1", "n3", released=True)
         cluster.start("n2")
@@ -141,7 +141,7 @@ def test_a_server_that_gets_no_pre_vote_from_a_released_one_leads_all_the_same(
 
 
 def test_a_released_node_never_gets_a_transaction(tmp_path: Path, released: Path) -> None:
-    """New ones are refused while it is connected, and it goes on without those that it lacks; after its upgrade it has them."""
+    """New transactions are refused while it is connected. It gets the earlier ones only after its upgrade."""
     with mixed(tmp_path / "cluster", released) as cluster:
         cluster.start("n1", "n2")
         with StoreClient(cluster.folder, 60) as store:
@@ -164,7 +164,7 @@ def test_a_released_node_never_gets_a_transaction(tmp_path: Path, released: Path
 
 @pytest.mark.parametrize("released", [LATEST], indirect=True)
 def test_a_released_node_never_gets_a_fenced_transaction(tmp_path: Path, released: Path) -> None:
-    """It greets like a current node. It lags from that entry on, stays connected, and catches up once upgraded."""
+    """Its handshake looks current. It lags from that entry on, stays connected, and catches up once upgraded."""
     with mixed(tmp_path / "cluster", released) as cluster:
         cluster.start("n1", "n2")
         with StoreClient(cluster.folder, 60) as store:
@@ -192,7 +192,7 @@ def test_a_released_node_never_gets_a_fenced_transaction(tmp_path: Path, release
 
 
 def test_members_do_not_change_while_a_node_runs_the_released_version(tmp_path: Path, released: Path) -> None:
-    """It could not read the entry.  Whoever leads, the node is named."""
+    """It could not decode the entry. The error names that node, whichever node leads."""
     with mixed(tmp_path / "cluster", released) as cluster:
         cluster.start("n1", "n2")
         cluster.start("n3", released=True)

@@ -1,4 +1,4 @@
-"""Files of a cluster that somebody has compressed, or saved with an editor: the same is read, or the cause is named."""
+"""Cluster files that were compressed or re-saved by an editor read the same, or the error names the cause."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ SAVED = {
 
 @pytest.fixture(scope="module")
 def journal(tmp_path_factory: pytest.TempPathFactory) -> str:
-    """What a node has written."""
+    """The text of a node's journal."""
     return "\n".join(campaign(tmp_path_factory.mktemp("node"))) + "\n"
 
 
 @pytest.mark.parametrize("form", SAVED)
-def test_a_journal_that_was_saved_again_tells_the_same(form: str, journal: str, tmp_path: Path) -> None:
+def test_a_resaved_journal_gives_the_same_report(form: str, journal: str, tmp_path: Path) -> None:
     plain, file = tmp_path / "plain.jsonl", tmp_path / "journal.jsonl"
     plain.write_text(journal)
     file.write_bytes(SAVED[form](journal))
@@ -48,8 +48,8 @@ def test_a_journal_that_was_saved_again_tells_the_same(form: str, journal: str, 
     assert found.stdout.startswith("PASS: the journals match the protocol"), found.output
 
 
-def test_a_journal_that_was_laid_out_anew_is_refused_as_one(journal: str, tmp_path: Path) -> None:
-    """And no log of another kind, of which somebody would have to find the mistake."""
+def test_a_reformatted_journal_is_reported_as_an_unreadable_journal(journal: str, tmp_path: Path) -> None:
+    """Treating it as a log in another format would give a misleading error."""
     file = tmp_path / "journal.jsonl"
     file.write_text(
         journal.replace('{"format":', '{ "format" : ', 1).replace(',"version"', ',\n"version"', 1)
@@ -61,7 +61,7 @@ def test_a_journal_that_was_laid_out_anew_is_refused_as_one(journal: str, tmp_pa
 @seed(1)
 @how(max_examples=150, deadline=None, database=None)
 @given(data=st.data())
-def test_any_bytes_are_a_journal_or_refused(
+def test_a_corrupt_journal_is_read_or_rejected(
     data: st.DataObject, journal: str, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     content = bytearray(journal.encode())
@@ -92,7 +92,7 @@ clients = "10.0.0.1:7200"  # größer
 
 
 @pytest.mark.parametrize("form", SAVED)
-def test_settings_that_were_saved_again_are_the_same(form: str, tmp_path: Path) -> None:
+def test_resaved_settings_read_the_same(form: str, tmp_path: Path) -> None:
     (tmp_path / settings.FILE).write_text(CLUSTER, encoding="utf-8")
     plain = settings.read(tmp_path)
     (tmp_path / settings.FILE).write_bytes(SAVED[form](CLUSTER))
@@ -100,7 +100,7 @@ def test_settings_that_were_saved_again_are_the_same(form: str, tmp_path: Path) 
 
 
 SLIPS = {
-    # what is written, in place of what: what the message says, and the line
+    # (wrong text, the text that it replaces): (expected message, line)
     ("jurnal", "journal"): ("no setting `jurnal`; did you mean `journal`?", 2),
     ("SERVICE", "service"): ("no setting `SERVICE`; did you mean `service`?", 1),
     ("patients", "patience"): ("no setting `patients`; did you mean `patience`?", 5),
@@ -114,7 +114,7 @@ SLIPS = {
 
 
 @pytest.mark.parametrize("slip", SLIPS)
-def test_a_slip_in_the_settings_is_named_with_its_line(slip: tuple[str, str], tmp_path: Path) -> None:
+def test_a_mistake_in_the_settings_is_reported_with_its_line(slip: tuple[str, str], tmp_path: Path) -> None:
     written, right = slip
     told, line = SLIPS[slip]
     (tmp_path / settings.FILE).write_text(CLUSTER.replace(right, written, 1), encoding="utf-8")
@@ -134,7 +134,9 @@ PARTS = st.sampled_from([
 @seed(1)
 @how(max_examples=400, deadline=None, database=None)
 @given(text=st.lists(PARTS, max_size=12).map("".join))
-def test_any_text_holds_settings_or_is_refused(tmp_path_factory: pytest.TempPathFactory, text: str) -> None:
+def test_any_text_is_read_as_settings_or_rejected(
+    tmp_path_factory: pytest.TempPathFactory, text: str
+) -> None:
     folder = tmp_path_factory.getbasetemp()
     (folder / settings.FILE).write_text(text)
     try:

@@ -1,4 +1,4 @@
-"""What clients can do to a node before they have shown a token."""
+"""The HTTP server limits what a client can do before it has authenticated."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ POST = b"POST / HTTP/1.1\r\nHost: x\r\n"
 
 
 async def application(scope: Any, receive: Callable[[], Awaitable[Any]], send: Any) -> None:
-    """Knows everybody.  Reads a body, and says how long it is; one in chunks is refused unread."""
+    """Authenticate every client, and reply with the length of the body. A chunked body is left unread."""
     scope["state"][ON_AUTHENTICATED]()
     length, more = 0, (b"transfer-encoding", b"chunked") not in scope["headers"]
     while more:
@@ -78,7 +78,7 @@ async def connected(stem: Path | None = None) -> AsyncIterator[tuple[Any, Any]]:
 
 
 async def sends_for_ever(begins: bytes, goes_on: bytes) -> int:
-    """How many bytes a server takes of a request that does not end."""
+    """Return how many bytes of an endless request can be sent before the server closes the connection."""
     block, sent = goes_on * (1 << 14), 0
     async with connected() as (_, writer):
         writer.write(begins)
@@ -103,14 +103,14 @@ async def sends_for_ever(begins: bytes, goes_on: bytes) -> int:
     ],
     ids=["long line", "many lines", "long URL", "lines after the body", "long line in the body"],
 )
-def test_a_request_that_does_not_end_is_cut_off(begins: bytes, goes_on: bytes) -> None:
-    """What the system's buffers hold besides is not the server's."""
+def test_an_endless_request_is_cut_off(begins: bytes, goes_on: bytes) -> None:
+    """The limit here allows for the kernel's socket buffers."""
     assert asyncio.run(sends_for_ever(begins, goes_on)) < 32 << 20
 
 
 @pytest.mark.parametrize("line", [b"a:\r\n", b"a:" + b"b" * 1000 + b"\r\n"], ids=["many", "long"])
-def test_whoever_sends_too_many_headers_is_told(line: bytes) -> None:
-    """And nothing is done: there is one answer, which is no other request's."""
+def test_too_many_headers_get_a_431(line: bytes) -> None:
+    """The request is not executed, so there is exactly one response."""
 
     async def ask() -> bytes:
         async with connected() as (reader, writer):
@@ -186,8 +186,8 @@ def test_a_connection_that_was_reset_is_forgotten() -> None:
     asyncio.run(reset())
 
 
-def test_an_ended_connection_holds_no_transport_and_is_counted(monkeypatch) -> None:
-    """The collector may not look at it for a long time."""
+def test_a_closed_connection_releases_its_transport_and_is_counted(monkeypatch) -> None:
+    """The garbage collector may not scan the connection for a long time."""
     ended = []
     monkeypatch.setattr(
         connection, "SHORT_PAUSES", SimpleNamespace(collections=7, connection_closed=ended.append)
@@ -206,8 +206,7 @@ def test_an_ended_connection_holds_no_transport_and_is_counted(monkeypatch) -> N
     asyncio.run(end())
 
 
-def test_bodies_and_many_requests_may_be_long() -> None:
-    """On one connection, and several before the first answer."""
+def test_long_bodies_and_pipelined_requests_are_accepted() -> None:
 
     async def talk() -> list[bytes]:
         async with connected() as (reader, writer):
@@ -225,8 +224,10 @@ def test_bodies_and_many_requests_may_be_long() -> None:
     assert asyncio.run(talk()) == [b"%d" % (3 * connection.MAX_HEAD)] * 4 + [b"0"] * 4
 
 
-def test_whoever_does_not_shake_hands_is_sent_away(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each connection is a file, and a node has only so many."""
+def test_a_connection_without_a_tls_handshake_is_closed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Each connection uses one of the node's limited file descriptors."""
     monkeypatch.setattr("impl.http.server.HANDSHAKE_S", 0.1)
     make(tmp_path / "cluster", ("n1",), "store")
 
@@ -239,8 +240,10 @@ def test_whoever_does_not_shake_hands_is_sent_away(tmp_path: Path, monkeypatch: 
 
 
 @pytest.mark.parametrize("secure", [False, True])
-def test_strangers_keep_nobody_out(secure: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Of those who say nothing the first goes when there are too many, and nobody who is known."""
+def test_unauthenticated_connections_cannot_lock_out_clients(
+    secure: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """When there are too many, the oldest is closed. An authenticated connection is never closed to make room."""
     monkeypatch.setattr("impl.http.server.MAX_UNAUTHENTICATED", 3)
     make(tmp_path / "cluster", ("n1",), "store")
 
@@ -259,7 +262,7 @@ def test_strangers_keep_nobody_out(secure: bool, tmp_path: Path, monkeypatch: py
 
 
 def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
-    """They show no token, and come from anywhere: each has a connection of its own, which ends with the answer."""
+    """They have no token and can come from any address. Each uses its own connection, which closes after the reply."""
     monkeypatch.setattr("impl.http.server.MAX_UNAUTHENTICATED", 3)
     host: Any = SimpleNamespace(metrics=NodeMetrics())
     app = web.application("", "", [], host, dict, "secret", Vitals)
@@ -284,8 +287,10 @@ def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere a machine has only one address of its own")
-def test_a_crowd_keeps_out_nobody_from_elsewhere(monkeypatch: pytest.MonkeyPatch) -> None:
-    """However slow that one is to show a token."""
+def test_a_flood_from_one_address_does_not_evict_a_client_from_another(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """This holds however slow that client is to authenticate."""
     monkeypatch.setattr("impl.http.server.MAX_UNAUTHENTICATED", 3)
 
     async def crowd() -> None:
@@ -298,8 +303,8 @@ def test_a_crowd_keeps_out_nobody_from_elsewhere(monkeypatch: pytest.MonkeyPatch
     asyncio.run(crowd())
 
 
-def test_a_server_that_leaves_finishes_what_it_has_begun() -> None:
-    """Whoever asks for more is refused with an answer, and then the connection ends."""
+def test_a_draining_server_finishes_requests_in_progress() -> None:
+    """A new request gets a 503, and its connection is then closed."""
     goes_on, begun = asyncio.Event(), asyncio.Event()
 
     async def slow(scope: Any, receive: Any, send: Any) -> None:
@@ -347,8 +352,7 @@ def test_a_server_that_leaves_finishes_what_it_has_begun() -> None:
     ],
     ids=["done", "no request", "long URL", "long header"],
 )
-def test_every_answer_has_a_date(request_: bytes, status: bytes) -> None:
-    """And nobody is to keep it for later."""
+def test_every_response_has_a_date_and_forbids_caching(request_: bytes, status: bytes) -> None:
 
     async def ask() -> bytes:
         async with connected() as (reader, writer):
@@ -363,7 +367,7 @@ def test_every_answer_has_a_date(request_: bytes, status: bytes) -> None:
 
 
 def test_a_client_over_tls_gets_its_answer(tmp_path: Path) -> None:
-    """On the event loop that nodes have."""
+    """The test uses uvloop, as nodes do."""
     make(tmp_path / "cluster", ("n1",), "store")
     trusts = ssl.create_default_context(cafile=str(tmp_path / "cluster" / AUTHORITY))
 
@@ -382,8 +386,8 @@ def test_a_client_over_tls_gets_its_answer(tmp_path: Path) -> None:
         assert runner.run(ask()).endswith(b"\r\n\r\n1\n")
 
 
-def test_uvicorn_makes_its_protocol_as_this_server_does() -> None:
-    """No page of uvicorn says how, since its own server does that."""
+def test_uvicorns_protocol_takes_the_arguments_that_the_server_passes() -> None:
+    """The constructor is undocumented, since normally only uvicorn's own server calls it."""
     found = [*signature(HttpToolsProtocol).parameters.values()]
     known = ["config", "server_state", "app_state"]
     needed = [each.name for each in found if each.default is each.empty]
@@ -394,7 +398,7 @@ def test_uvicorn_makes_its_protocol_as_this_server_does() -> None:
 
 
 async def greeted(known: Any) -> None:
-    """Ask something on a connection, if there is one."""
+    """Send a request on the connection, if one is given, and expect a 200."""
     if known is not None:
         reader, writer = known
         writer.write(POST + b"Content-Length: 0\r\n\r\n")

@@ -1,4 +1,4 @@
-"""Services whose protocols answer by themselves, as real processes: whoever is killed, and held against their specs."""
+"""Services whose protocols answer clients directly run as real processes, survive kills, and match their specs."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NODES = ("n1", "n2", "n3")
 
 
 def started(folder: Path, service: str) -> settings.Settings:
-    """A cluster that writes down what it does."""
+    """Start a cluster that keeps journals."""
     make(folder, NODES, service)
     cluster = evolve(settings.read(folder), journal=True)
     settings.write(folder, cluster)
@@ -31,7 +31,7 @@ def started(folder: Path, service: str) -> settings.Settings:
 
 
 def until(condition: Callable[[], bool]) -> None:
-    """Wait until something is so, but not for ever."""
+    """Wait until the condition holds, with a timeout."""
     deadline = time.monotonic() + 60
     while not condition():
         assert time.monotonic() < deadline
@@ -39,21 +39,21 @@ def until(condition: Callable[[], bool]) -> None:
 
 
 def explained(folder: Path) -> bool:
-    """Whether what the nodes wrote down is a behaviour of the protocol that they run."""
+    """Assert that the nodes' journals are a behaviour of their protocol."""
     text, code = explain([folder / name / FILE for name in NODES], None)
     assert code == 0, text
     return True
 
 
 def value(folder: Path, node: str, key: str) -> bytes | None:
-    """What one node says is under a key."""
+    """Return the value of a key at one node."""
     with StoreClient(folder, node=node) as near:
         answer = near.get(key)
     return answer.content if answer.is_success else None
 
 
-def test_a_causal_store_answers_from_the_last_node(tmp_path: Path) -> None:
-    """And the others hear of it when they are back."""
+def test_a_causal_store_stays_available_on_its_last_node(tmp_path: Path) -> None:
+    """The other nodes get its writes when they return."""
     folder = tmp_path / "cluster"
     cluster = started(folder, "causal-store")
     try:
@@ -75,8 +75,8 @@ def test_a_causal_store_answers_from_the_last_node(tmp_path: Path) -> None:
     assert explained(folder)
 
 
-def test_a_register_has_another_primary_when_one_is_gone(tmp_path: Path) -> None:
-    """With what was acknowledged."""
+def test_a_register_fails_over_when_its_primary_is_killed(tmp_path: Path) -> None:
+    """Acknowledged writes survive."""
     folder = tmp_path / "cluster"
     cluster = started(folder, "failover")
     try:
@@ -111,8 +111,8 @@ def test_a_register_has_another_primary_when_one_is_gone(tmp_path: Path) -> None
     assert explained(folder)
 
 
-def test_whoever_is_dead_is_suspected_and_nobody_else(tmp_path: Path) -> None:
-    """Until it comes back."""
+def test_only_a_dead_node_is_suspected(tmp_path: Path) -> None:
+    """The suspicion ends when the node returns."""
     folder = tmp_path / "cluster"
     cluster = started(folder, "failure-detector")
 
@@ -130,8 +130,8 @@ def test_whoever_is_dead_is_suspected_and_nobody_else(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("service", ["two-phase-bank", "three-phase-bank"])
-def test_what_banks_do_is_explained(service: str, tmp_path: Path) -> None:
-    """Transfers that were done, and those that were not."""
+def test_the_journals_of_banks_validate(service: str, tmp_path: Path) -> None:
+    """They contain a committed and an aborted transfer."""
     folder = tmp_path / "cluster"
     started(folder, service)
     try:
@@ -145,8 +145,8 @@ def test_what_banks_do_is_explained(service: str, tmp_path: Path) -> None:
     assert explained(folder)
 
 
-def test_entries_without_revisions_take_no_conditions(tmp_path: Path) -> None:
-    """A condition that nobody looks at would be a lie."""
+def test_a_store_without_revisions_rejects_conditional_writes(tmp_path: Path) -> None:
+    """Ignoring the condition would mislead the client."""
     folder = tmp_path / "cluster"
     started(folder, "causal-store")
     try:
@@ -157,8 +157,8 @@ def test_entries_without_revisions_take_no_conditions(tmp_path: Path) -> None:
         local.stop(folder, NODES)
 
 
-def test_a_journal_with_one_event_altered_is_not_explained(tmp_path: Path) -> None:
-    """The message says which line."""
+def test_a_journal_with_one_altered_event_fails_validation(tmp_path: Path) -> None:
+    """The report starts with the location."""
     folder = tmp_path / "cluster"
     started(folder, "store")
     with StoreClient(folder) as store:
@@ -177,8 +177,8 @@ def test_a_journal_with_one_event_altered_is_not_explained(tmp_path: Path) -> No
     assert text.startswith(f"{folder}/n")
 
 
-def test_torture_for_a_while(tmp_path: Path) -> None:
-    """By the command: faults of every kind, then both judgements."""
+def test_the_torture_command_passes(tmp_path: Path) -> None:
+    """It injects each type of fault, then checks the client history and the journals."""
     from click.testing import CliRunner
 
     from checker.cli.app import group

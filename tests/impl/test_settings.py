@@ -1,4 +1,4 @@
-"""What a cluster consists of: settings that are wrong are refused, with the place and the reason."""
+"""Invalid cluster settings are rejected, with the location and the reason."""
 
 from __future__ import annotations
 
@@ -17,13 +17,12 @@ from impl.network.addresses import Address
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """A command: its exit code, and what it prints, in one line."""
+    """Run a command, and return its exit code and its output on one line."""
     done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
     return done.exit_code, " ".join((done.stdout + done.stderr).split())
 
 
-def test_nodes_may_have_addresses_with_colons(tmp_path: Path) -> None:
-    """Those of version 6 of the internet protocol."""
+def test_nodes_may_have_ipv6_addresses(tmp_path: Path) -> None:
     folder, host = tmp_path / "cluster", "::1"
     try:
         socket.create_server((host, 0), family=socket.AF_INET6).close()
@@ -50,7 +49,7 @@ WRONG = {
 
 
 @pytest.mark.parametrize("line", WRONG)
-def test_settings_that_mean_nothing_are_refused(line: str, tmp_path: Path) -> None:
+def test_invalid_settings_are_rejected(line: str, tmp_path: Path) -> None:
     make(tmp_path / "cluster", ["n1"], "store")
     file = tmp_path / "cluster" / settings.FILE
     file.write_text(f"{line}\n{file.read_text()}")
@@ -79,17 +78,15 @@ STORE = 'service = "store"\n'
         (STORE + NODE.replace(".a", '."a/b"'), "No node can be called `a/b`"),
     ],
 )
-def test_settings_that_lack_something_or_have_it_twice_are_refused(
-    text: str, why: str, tmp_path: Path
-) -> None:
-    """Whichever command reads them, and it says where."""
+def test_missing_or_duplicate_settings_are_rejected(text: str, why: str, tmp_path: Path) -> None:
+    """Every command that reads the settings reports the problem."""
     (tmp_path / settings.FILE).write_text(text)
     for command in ("start", "status", "stop"):
         code, told = run("cluster", command, cluster=tmp_path)
         assert (code, why in told) == (2, True), told
 
 
-def test_nodes_of_one_machine_have_ports_of_their_own(tmp_path: Path) -> None:
+def test_nodes_on_one_machine_get_distinct_ports(tmp_path: Path) -> None:
     make(tmp_path / "cluster", ("a", "b"), "store", {"a": "127.0.0.1", "b": "127.0.0.1"})
     nodes = settings.read(tmp_path / "cluster").nodes.values()
     assert len({node.peers for node in nodes}) == len({node.clients for node in nodes}) == 2
@@ -108,8 +105,7 @@ def test_nodes_of_one_machine_have_ports_of_their_own(tmp_path: Path) -> None:
         ("--nodes 1 --service failover", "`failover` needs at least two nodes"),
     ],
 )
-def test_nodes_that_cannot_be_are_refused(arguments: str, why: str, tmp_path: Path) -> None:
-    """And nothing is made."""
+def test_init_rejects_invalid_nodes_and_creates_nothing(arguments: str, why: str, tmp_path: Path) -> None:
     code, text = run("cluster", "init", *arguments.split(), cluster=tmp_path / "cluster")
     assert (code, why in text) == (2, True), text
     assert not (tmp_path / "cluster").exists()

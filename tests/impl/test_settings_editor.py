@@ -1,4 +1,4 @@
-"""Nodes come into `cluster.toml` and go, and what the operator has written stays."""
+"""Adding and removing nodes in `cluster.toml` preserves what the operator has written there."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ clients = "10.0.0.2:7200"
 THIRD = NodeSettings(Address("10.0.0.3", 7100), Address("10.0.0.3", 7200))
 
 
-def test_a_node_comes_and_goes_and_comments_stay() -> None:
+def test_adding_and_removing_a_node_keeps_comments() -> None:
     before = from_toml(TEXT)
     more = evolve(before, nodes={**before.nodes, "n3": THIRD}, began_with=["n1", "n2"])
     text = edit_nodes(TEXT, more)
@@ -40,7 +40,7 @@ def test_a_node_comes_and_goes_and_comments_stay() -> None:
     assert "# the old machine" in edit_nodes(text, fewer)
 
 
-def test_a_node_gets_other_addresses() -> None:
+def test_a_nodes_addresses_can_be_changed() -> None:
     before = from_toml(TEXT)
     moved = evolve(before, nodes={**before.nodes, "n1": THIRD})
     assert from_toml(edit_nodes(TEXT, moved)) == moved
@@ -57,7 +57,7 @@ def test_a_node_gets_other_addresses() -> None:
         'nodes.n1.peers = "h:1"\nnodes.n1.clients = "h:2"',
     ],
 )
-def test_settings_in_another_form_are_right_as_well(nodes: str) -> None:
+def test_other_toml_layouts_are_edited_correctly(nodes: str) -> None:
     text = f'service = "store"\n{nodes}\n'
     before = from_toml(text)
     more = evolve(before, nodes={**before.nodes, "n3": THIRD}, began_with=["n1"])

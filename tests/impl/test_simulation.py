@@ -1,4 +1,4 @@
-"""Clusters in simulated time: right protocols stand every schedule, and broken ones are caught."""
+"""Clusters in simulated time: correct protocols pass under every schedule, and broken ones are caught."""
 
 from __future__ import annotations
 
@@ -45,18 +45,18 @@ IN_THE_WORLD = {
 
 
 def followed(entry: Entry) -> type[Any]:
-    """The protocol that nodes of a model should follow: what extends a protocol does more, and is held against itself."""
+    """Return the protocol to validate a model's nodes against. An extension is validated against itself."""
     if issubclass(entry.cls, RaftReadsLed):
-        return RaftReadsLed  # a new leader appends an entry, and none of `RaftReads` does
+        return RaftReadsLed  # a new leader appends an entry, unlike in `RaftReads`
     if issubclass(entry.cls, RaftDeployed):
-        return RaftDeployed  # likewise, and none of `RaftStore` does
+        return RaftDeployed  # likewise, unlike in `RaftStore`
     original = entry.variant_of or entry.cls
     does_more = type_arguments(original, NodeProtocol) != type_arguments(entry.cls, NodeProtocol)
     return entry.cls if does_more and not parts_of(original) else original
 
 
 def nodes(*, broken: bool) -> list[Any]:
-    """Models of nodes in the library, and with `broken` those of which a node does something wrong."""
+    """Return the library's node protocols as test parameters: the correct ones, or with `broken` the broken ones."""
     return [
         pytest.param(entry.cls, followed(entry), id=entry.id)
         for entry in library()[0]
@@ -67,7 +67,7 @@ def nodes(*, broken: bool) -> list[Any]:
 
 
 def owning(cls: type[Any]) -> type[Any]:
-    """Nodes of Paxos own every third ballot, which a model draws.  Others are as they are."""
+    """Give each Paxos node every third ballot, which a model would choose. Other classes are returned unchanged."""
     if not issubclass(cls, PaxosNodes):
         return cls
 
@@ -117,7 +117,7 @@ def with_states_of(right: type[Any], cls: type[Any]) -> type[Any]:
 def first_caught(
     cls: type[Any], right: type[Model[Any]], seeds: int, workload: type[ProtocolSubject] = ProtocolSubject
 ) -> int | None:
-    """The first seed of which the right protocol does not explain the logs."""
+    """Return the first seed whose journals fail validation against the correct protocol."""
     protocol = with_large_bounds(owning(with_states_of(right, cls)))
     subject, judge_ = workload(protocol), with_constants_of(owning(right), protocol)
     for seed in range(seeds):
@@ -128,14 +128,13 @@ def first_caught(
 
 
 @pytest.mark.parametrize(("cls", "right"), nodes(broken=False))
-def test_what_a_right_protocol_does_is_explained_by_it(cls: type[Any], right: type[Any]) -> None:
-    """Whatever goes wrong around it."""
+def test_a_correct_protocol_validates_under_faults(cls: type[Any], right: type[Any]) -> None:
     assert first_caught(cls, right, 4) is None
 
 
 @pytest.mark.parametrize(("cls", "right"), nodes(broken=True)[::2])
 def test_a_broken_protocol_is_caught(cls: type[Any], right: type[Any]) -> None:
-    """By what its nodes write down, within a thousand schedules."""
+    """Journal validation catches it within a thousand schedules."""
     workload = Rejoining if cls in NEED_A_LEARNER else ProtocolSubject
     assert first_caught(cls, right, 1000, workload) is not None
 
@@ -146,7 +145,7 @@ STANDS = {name: CRASHES if name == "three-phase-bank" else Faults() for name in 
 
 
 def stands(service: str, seeds: range) -> None:
-    """What nodes do is explained by their protocol, and what users see is what it promises."""
+    """Assert that the journals validate, and that the client history meets the service's consistency model."""
     target = load_target(service, ())
     subject, wrong = target.subject, target.check
     finished = 0
@@ -158,29 +157,27 @@ def stands(service: str, seeds: range) -> None:
 
 
 @pytest.mark.parametrize("service", SUBJECTS)
-def test_a_service_stands_many_schedules(service: str) -> None:
-    """Whatever goes wrong around it."""
+def test_a_service_passes_many_fault_schedules(service: str) -> None:
     stands(service, range(40))
 
 
-def test_three_phases_go_wrong_where_the_network_is_divided() -> None:
-    """Some decide one thing, some another, and money comes from nowhere."""
+def test_three_phase_commit_fails_under_a_partition() -> None:
+    """The two sides decide differently, which creates money."""
     target = load_target("three-phase-bank", ())
     subject, wrong = target.subject, target.check
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(100))
     assert any(wrong(run) for run in runs)
 
 
-def test_a_run_is_the_same_each_time() -> None:
-    """To the last event."""
+def test_a_run_is_deterministic() -> None:
     store = SimulatedStore()
     what = schedule(store, 7, Faults(), 4)
     first, second = play(store, what), play(store, what)
     assert (first.notes.logs, first.history) == (second.notes.logs, second.history)
 
 
-def test_without_faults_everybody_is_served() -> None:
-    """In two seconds, if the members stay."""
+def test_without_faults_all_requests_finish() -> None:
+    """Without membership changes, this takes less than two simulated seconds."""
     store = SimulatedStore()
     what = schedule(store, 1, NONE, 4)
     run = play(store, evolve(what, work=tuple(item for item in what.work if not isinstance(item, Change))))
@@ -196,8 +193,8 @@ class RaisesUponChanges(SnapshotServer):
         raise IndexError("no such entry")
 
 
-def test_a_rule_that_raises_for_the_operator_is_a_failure_of_the_node() -> None:
-    """The operator asks a leader's rules before the leader has a request."""
+def test_a_rule_that_raises_on_a_membership_change_is_a_node_failure() -> None:
+    """The simulated operator evaluates the leader's rules before it submits the request."""
     store = SimulatedStore(RaisesUponChanges)
     what = schedule(store, 1, NONE, 4)
     run = play(store, evolve(what, work=(*what.work, Change(0, 0))))
@@ -213,8 +210,7 @@ class CommitsAlone(SnapshotServer):
         return True
 
 
-def test_clients_notice_what_is_not_committed() -> None:
-    """A state machine that applies entries too early; the schedule that shows it is made small."""
+def test_applying_uncommitted_entries_is_caught_and_the_schedule_shrinks() -> None:
     store = SimulatedStore(CommitsAlone)
     fails = lambda what: find_violation(play(store, what).history) is not None  # noqa: E731
     first = next(what for seed in range(100) if fails(what := schedule(store, seed, Faults(), 4)))
@@ -224,8 +220,8 @@ def test_clients_notice_what_is_not_committed() -> None:
 
 
 @pytest.mark.parametrize(("tries", "work", "least"), [(3, 2, False), (5, 1, False), (50, 1, True)])
-def test_what_is_made_small_says_whether_more_could_be_left_out(tries: int, work: int, least: bool) -> None:
-    """Where tries ran out, nobody knows."""
+def test_shrinking_reports_whether_its_result_is_minimal(tries: int, work: int, least: bool) -> None:
+    """That is unknown if it ran out of attempts."""
     first = evolve(schedule(SimulatedStore(), 1, NONE, 4), strikes=(), work=(*"abcd",))
     small, known = shrink(first, lambda what: "c" in what.work, tries)
     assert (len(small.work), known) == (work, least)
@@ -241,10 +237,10 @@ LEASED = [
 
 
 @pytest.mark.parametrize(("first", "one", "second", "other", "later", "wrong"), LEASED)
-def test_tokens_of_locks_grow(
+def test_lock_tokens_must_increase(
     first: str, one: int, second: str, other: int, later: bool, wrong: str | None
 ) -> None:
-    """Unless leases were asked for at the same time."""
+    """Concurrent requests may get their tokens in either order."""
     asked = [op.Acquire("l", owner, 1) for owner in (first, second)]
     granted = [op.Granted(token, 1) for token in (one, other)]
     history = [

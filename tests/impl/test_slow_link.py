@@ -1,4 +1,4 @@
-"""A server that was away for long, and now hears the others over a slow link."""
+"""A server that was down for a long time catches up over a slow link."""
 
 from __future__ import annotations
 
@@ -21,20 +21,20 @@ VALUES = 20
 
 
 def status(folder: Path, name: str) -> dict[str, Any]:
-    """What a node says of itself."""
+    """Return a node's status."""
     return next(row for row in collect_status(folder) if row["node"] == name)
 
 
 def until(condition: Any) -> None:
-    """Wait until something is so, but not for ever."""
+    """Wait until the condition holds, with a timeout."""
     end = time.monotonic() + 60
     while not condition():
         assert time.monotonic() < end
         time.sleep(0.1)
 
 
-def test_a_snapshot_that_takes_long_deposes_no_leader(tmp_path: Path) -> None:
-    """It takes several times as long as servers wait for a leader."""
+def test_a_slow_snapshot_transfer_does_not_depose_the_leader(tmp_path: Path) -> None:
+    """The transfer lasts several election timeouts."""
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     cluster = settings.read(folder)
@@ -49,7 +49,7 @@ def test_a_snapshot_that_takes_long_deposes_no_leader(tmp_path: Path) -> None:
         with StoreClient(folder) as store:
             for number in range(VALUES):
                 assert store.put(f"k{number}", b"x" * (1 << 20)).is_success
-            # Followers compact their logs, leaders not while somebody lacks anything: so let a follower lead.
+            # A leader does not compact while a follower lags, but followers do. So make a follower the leader.
             first = _leader(folder)
             assert first
             other = next(name for name in ("n1", "n2") if name != first)
@@ -70,5 +70,5 @@ def test_a_snapshot_that_takes_long_deposes_no_leader(tmp_path: Path) -> None:
 
 
 def _leader(folder: Path) -> str | None:
-    """Who leads, if anybody does."""
+    """Return the name of the leader, if there is one."""
     return next((row["node"] for row in collect_status(folder) if row.get("role") == "leader"), None)

@@ -1,4 +1,4 @@
-"""A page of keys is the same whether the keys were sorted or not, and a long list looks at every key only twice."""
+"""A page of keys is the same with and without the sorted index, and a long listing scans all keys only twice."""
 
 from __future__ import annotations
 
@@ -38,8 +38,8 @@ class Store:
 
 @settings(max_examples=150, deadline=None)
 @given(st.lists(st.tuples(WRITES, PAGES, st.sampled_from([1, 1, 2]), st.integers(0, 9)), max_size=10))
-def test_a_page_is_the_same_however_it_was_found(rounds):
-    """Also for a request that a later one has overtaken, and after a snapshot of another node."""
+def test_a_page_is_the_same_with_and_without_the_index(rounds):
+    """This includes a request on an older state, and one after a snapshot was installed."""
 
     async def main():
         store = Store()
@@ -58,7 +58,7 @@ def test_a_page_is_the_same_however_it_was_found(rounds):
         asyncio.run(main())
 
 
-def test_a_long_list_looks_at_every_key_twice_while_clients_write(monkeypatch):
+def test_a_long_listing_scans_all_keys_twice_while_clients_write(monkeypatch):
     store, looks, found = Store(), [], []
     store.write(op.Put(f"k{number:03}", b"") for number in range(100))
     for name in ("items", "__iter__"):

@@ -1,4 +1,4 @@
-"""What stopped nodes have is read without touching it, and nobody is told more than is known."""
+"""The data of stopped nodes is read without modifying it, and the result says what may be missing."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tests.impl.test_upgrades import unpacked
 
 
 def contents(folder: Path) -> dict[Path, tuple[bytes, int]]:
-    """All files under a folder, and when they were changed."""
+    """Return the contents and modification time of every file under a folder."""
     return {
         file: (file.read_bytes() if file.is_file() else b"", file.stat().st_mtime_ns)
         for file in [folder, *folder.rglob("*")]
@@ -35,7 +35,7 @@ def contents(folder: Path) -> dict[Path, tuple[bytes, int]]:
 
 @pytest.fixture(scope="module")
 def left(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A cluster in which n3 was down at the end, and a leader has written alone."""
+    """A stopped cluster in which n3 missed the later writes, and the last write reached only the leader."""
     folder = tmp_path_factory.mktemp("left")
 
     async def run() -> None:
@@ -62,7 +62,7 @@ def left(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def keys(*folders: Path) -> list[str]:
-    """The keys that are found."""
+    """Return the keys that are recovered from these folders."""
     return sorted(read_stopped(folders).state.entries)
 
 
@@ -71,22 +71,22 @@ def is_majority(recovered):
 
 
 def test_nothing_in_the_folders_changes(left: Path) -> None:
-    """Not even when a file was changed."""
+    """Modification times stay the same too."""
     before = contents(left)
     read_stopped(find_node_folders(left))
     assert contents(left) == before
 
 
-def test_the_best_log_is_taken(left: Path) -> None:
-    """As by an election among the nodes that are there."""
+def test_the_most_up_to_date_log_is_used(left: Path) -> None:
+    """Logs are compared as in an election among the available nodes."""
     assert keys(left / "n3") == ["first"]
     assert keys(left / "n3", left / "n2") == ["first", "second"]
     assert keys(*find_node_folders(left)) == ["first", "second", "third"]
     assert read_stopped(find_node_folders(left)).about["node"] == "n1"
 
 
-def test_it_says_what_may_be_missing(left: Path) -> None:
-    """With a majority nothing is.  With fewer, it says from which revision on."""
+def test_the_result_says_which_writes_may_be_missing(left: Path) -> None:
+    """With a majority, none are. With fewer nodes, the caveat names the last known revision."""
     alone = read_stopped([left / "n3"])
     assert (
         "1 of 3 nodes is there, which is not a majority: writes after revision 1 may be missing"
@@ -97,8 +97,8 @@ def test_it_says_what_may_be_missing(left: Path) -> None:
     assert not is_majority(read_stopped([left / "n2", left / "n2"]))
 
 
-def test_a_folder_that_cannot_be_read_is_left_out(left: Path, tmp_path: Path) -> None:
-    """It counts for no majority.  Where no other is left, that is an error."""
+def test_an_unreadable_folder_is_skipped(left: Path, tmp_path: Path) -> None:
+    """It does not count towards a majority. If no readable folder is left, that is an error."""
     shutil.copytree(left, tmp_path / "cluster")
     for file in (tmp_path / "cluster" / "n2").glob("node.db*"):
         file.write_bytes(b"damaged" + file.read_bytes()[7:])
@@ -110,16 +110,16 @@ def test_a_folder_that_cannot_be_read_is_left_out(left: Path, tmp_path: Path) ->
         read_stopped([broken])
 
 
-def test_a_node_that_lacks_its_last_writes_counts_for_no_majority(left: Path, tmp_path: Path) -> None:
-    """It may have promised something that it does not know any more."""
+def test_a_node_that_lost_writes_does_not_count_towards_a_majority(left: Path, tmp_path: Path) -> None:
+    """It may have acknowledged entries that it no longer has."""
     shutil.copytree(left, tmp_path / "cluster")
     for name in ("n2", "n3"):
         (tmp_path / "cluster" / name / "node.db-writes").write_text(f"{10**6:020}")
     assert not is_majority(read_stopped(find_node_folders(tmp_path / "cluster")))
 
 
-def test_a_node_that_runs_is_refused(left: Path) -> None:
-    """Whatever else is there."""
+def test_a_running_node_is_refused(left: Path) -> None:
+    """This is an error even if the other nodes are stopped."""
     opened = os.open(left / "n1", os.O_RDONLY)
     try:
         fcntl.flock(opened, fcntl.LOCK_EX)
@@ -131,14 +131,14 @@ def test_a_node_that_runs_is_refused(left: Path) -> None:
 
 @pytest.mark.parametrize("name", ["none", "n1/born", "."])
 def test_a_folder_without_a_node_is_refused(name: str, left: Path, tmp_path: Path) -> None:
-    """With what such a folder looks like."""
+    """The error describes what a node's folder looks like."""
     with pytest.raises(CallError, match=r"there is no (node|folder)"):
         find_node_folders(tmp_path if name == "." else left / name)
 
 
 @pytest.mark.parametrize("name", ["store-5-closed", "store-5-killed"])
 def test_the_data_of_an_earlier_version_are_read(name: str, tmp_path: Path) -> None:
-    """Stopped in good order or killed."""
+    """The node may have been stopped cleanly or killed."""
     found = read(unpacked(name, tmp_path / "n1"))
     assert found.is_whole
     assert read_stopped([tmp_path / "n1"]).state.entries["greeting"].value.startswith(b"hello")

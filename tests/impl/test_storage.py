@@ -1,4 +1,4 @@
-"""What a node has written is there after a restart, and what is on a disk that is not right is noticed."""
+"""A node's writes survive a restart, and a damaged database is detected."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ EVENTS = st.one_of(
 
 @settings(max_examples=200, deadline=None)
 @given(st.lists(st.lists(EVENTS, min_size=1, max_size=3), max_size=12))
-def test_a_restart_finds_the_durable_fields_of_the_last_turn(turns: list[list[Any]]) -> None:
+def test_a_restart_recovers_the_durable_fields_of_the_last_batch(turns: list[list[Any]]) -> None:
     """Logs grow, are overwritten and compacted; only differences are written."""
     node, archive = Node(PROTOCOL, ME), Archive(PROTOCOL, ME, CODEC)
     records: dict[str, bytes] = {}
@@ -58,10 +58,10 @@ def test_a_restart_finds_the_durable_fields_of_the_last_turn(turns: list[list[An
         try:
             batch = node.handle([Input("", event) for event in events])
         except (AssertionError, IndexError):
-            return  # a message that no server would send: not what this is about
+            return  # no real server would send this message
         for key, value in archive.changes(batch).items():
             if value is None:
-                del records[key]  # it was there
+                del records[key]  # the record must exist
             else:
                 records[key] = value
         again = Archive(PROTOCOL, ME, CODEC).states(records)
@@ -69,8 +69,8 @@ def test_a_restart_finds_the_durable_fields_of_the_last_turn(turns: list[list[An
         assert again.get("", PROTOCOL.boot(ME)) == expected
 
 
-def test_only_what_is_new_is_written() -> None:
-    """One entry more is one record more."""
+def test_only_changes_are_written() -> None:
+    """Appending one entry writes one record."""
     node, archive = Node(PROTOCOL, ME), Archive(PROTOCOL, ME, CODEC)
     votes = [Receive(OTHER, PreVoteReply(1, granted=True)), Receive(OTHER, VoteReply(1, granted=True))]
     leads = [Start(), Timeout(Timer.ELECTION), *votes, Request(b"a")]
@@ -89,8 +89,8 @@ ASKED = st.one_of(
 
 @settings(max_examples=200, deadline=None)
 @given(st.lists(st.tuples(st.lists(ASKED, max_size=5), st.integers(0, 3)), max_size=8))
-def test_a_snapshot_is_stored_in_pieces(rounds: list[tuple[list[op.Operation], int]]) -> None:
-    """Those that differ from the last one's; after a restart, or with a snapshot of another node, as well."""
+def test_a_snapshot_is_stored_incrementally(rounds: list[tuple[list[op.Operation], int]]) -> None:
+    """Only the records that differ are written, also after a restart or with another node's snapshot."""
     stored: dict[str, bytes] = {}
     last = others = EMPTY
     for operations, what in rounds:
@@ -107,8 +107,7 @@ def test_a_snapshot_is_stored_in_pieces(rounds: list[tuple[list[op.Operation], i
         assert join_snapshot(apply, stored).state == following.state
 
 
-def test_a_snapshot_costs_what_has_changed() -> None:
-    """However much there is."""
+def test_a_snapshot_writes_only_the_changed_keys() -> None:
     puts = tuple(
         Entry(1, REQUESTS.pack(op.Request(op.Put(f"k{n}", b""), 0), op.Request)) for n in range(1000)
     )
@@ -117,8 +116,7 @@ def test_a_snapshot_costs_what_has_changed() -> None:
     assert len(split_snapshot(large.after(puts[:3]), large)) == 4
 
 
-def test_records_are_there_again(tmp_path: Path) -> None:
-    """Written, changed and deleted."""
+def test_writes_updates_and_deletions_survive_reopening(tmp_path: Path) -> None:
     disk = SQLiteDisk(tmp_path)
     disk.write({"a": b"1", "b": b"2"})
     disk.write({"a": None, "b": b"3", "c": b""})
@@ -126,8 +124,8 @@ def test_records_are_there_again(tmp_path: Path) -> None:
     assert SQLiteDisk(tmp_path).load() == {"b": b"3", "c": b""}
 
 
-def test_the_sum_of_checksums_follows_a_write_of_many_records(tmp_path: Path) -> None:
-    """They are replaced, deleted and new, and more than one question names.  With a wrong sum the files would be refused."""
+def test_the_sum_of_checksums_is_correct_after_a_write_of_many_records(tmp_path: Path) -> None:
+    """The write changes more records than one query can name. With a wrong sum, the database would be refused."""
     disk = SQLiteDisk(tmp_path)
     disk.write({str(number): b"old" for number in range(150)})
     changes = {str(number): b"new" if number % 2 else None for number in range(200)}
@@ -137,7 +135,7 @@ def test_the_sum_of_checksums_follows_a_write_of_many_records(tmp_path: Path) ->
 
 
 def test_a_write_of_one_record_is_counted_like_any_other(tmp_path: Path) -> None:
-    """Such a write is a single statement.  The database does not show how it was written."""
+    """Such a write takes a fast path of one statement, and must leave the same database."""
     writes = [
         {"a": b"1"},
         {"b": b""},
@@ -187,8 +185,8 @@ def test_long_values_share_no_statement(tmp_path: Path) -> None:
     assert SQLiteDisk(tmp_path).load() == changes
 
 
-def test_a_directory_belongs_to_one_process(tmp_path: Path) -> None:
-    """A second one would overwrite what the first has promised."""
+def test_a_directory_is_locked_by_one_process(tmp_path: Path) -> None:
+    """A second process would overwrite what the first has acknowledged."""
     first = SQLiteDisk(tmp_path)
     with pytest.raises(DiskError, match="another process uses"):
         SQLiteDisk(tmp_path)
@@ -196,8 +194,8 @@ def test_a_directory_belongs_to_one_process(tmp_path: Path) -> None:
     SQLiteDisk(tmp_path).close()
 
 
-def test_a_damaged_record_is_noticed(tmp_path: Path) -> None:
-    """Whatever SQLite thinks of the file."""
+def test_a_corrupt_record_is_detected(tmp_path: Path) -> None:
+    """SQLite itself considers the file valid."""
     disk = SQLiteDisk(tmp_path)
     disk.write({"state//log/000000000000": b"what was promised"})
     disk.close()
@@ -207,8 +205,8 @@ def test_a_damaged_record_is_noticed(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("place", range(4))
-def test_a_missing_record_is_noticed(place: int, tmp_path: Path) -> None:
-    """Without it a log would be another one: shorter, or with later entries in earlier places."""
+def test_a_missing_record_is_detected(place: int, tmp_path: Path) -> None:
+    """Otherwise the log would be shorter, or later entries would move to earlier indices."""
     disk = SQLiteDisk(tmp_path)
     disk.write({f"state//log/{number:012}": b"an entry" for number in range(5)})
     disk.write({"state//log/000000000004": None, "state//log/000000000003": b"another entry"})
@@ -218,8 +216,8 @@ def test_a_missing_record_is_noticed(place: int, tmp_path: Path) -> None:
         SQLiteDisk(tmp_path).load()
 
 
-def test_a_record_that_is_old_is_noticed(tmp_path: Path) -> None:
-    """A page that never got to the disk leaves one that was right before: a vote, say, that was for nobody."""
+def test_a_stale_record_is_detected(tmp_path: Path) -> None:
+    """A lost page write leaves an older record with a valid checksum, such as one from before a vote."""
     disk = SQLiteDisk(tmp_path)
     disk.write({"state//voted_for": b"nobody"})
     disk.write({"state//voted_for": b"n1"})
@@ -237,8 +235,8 @@ def change(folder: Path, statement: str) -> None:
     raw.close()
 
 
-def test_a_full_disk_is_an_error_and_leaves_what_was_there(tmp_path: Path) -> None:
-    """SQLite is told that there is room for so many pages."""
+def test_a_full_disk_is_an_error_and_keeps_the_existing_data(tmp_path: Path) -> None:
+    """The test simulates a full disk with SQLite's page limit."""
     disk = SQLiteDisk(tmp_path)
     disk.write({"a": b"1"})
     disk._db.execute("pragma max_page_count = 8")
@@ -247,8 +245,7 @@ def test_a_full_disk_is_an_error_and_leaves_what_was_there(tmp_path: Path) -> No
     assert disk.load() == {"a": b"1"}
 
 
-def test_a_file_that_is_something_else_is_refused(tmp_path: Path) -> None:
-    """And stays as it is."""
+def test_a_file_that_is_not_a_database_is_refused_and_left_unchanged(tmp_path: Path) -> None:
     (tmp_path / "node.db").write_bytes(b"my holiday pictures" * 100)
     with pytest.raises(DiskError, match="not a database"):
         SQLiteDisk(tmp_path)

@@ -1,4 +1,4 @@
-"""Nodes run on a system that lacks what only Linux has.  `ELSEWHERE` takes it away from each process."""
+"""Nodes run on systems without Linux-only features. `ELSEWHERE` removes those features from each process."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ ctypes.CDLL = Library
 
 @pytest.fixture
 def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Another system, for all processes that a test starts."""
+    """Simulate such a system in every process that the test starts."""
     (tmp_path / "sitecustomize.py").write_text(ELSEWHERE)
     known = os.environ.get("PYTHONPATH", "")
     root = Path(__file__).parents[2]
@@ -51,7 +51,7 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("elsewhere")
-def test_a_cluster_elects_a_leader_without_what_only_linux_has(tmp_path: Path) -> None:
+def test_a_cluster_elects_a_leader_without_linux_only_features(tmp_path: Path) -> None:
     folder, nodes = tmp_path / "cluster", ("n1", "n2")
     make(folder, nodes, "store")
     local.start(folder, settings.read(folder), nodes)
@@ -65,8 +65,8 @@ def test_a_cluster_elects_a_leader_without_what_only_linux_has(tmp_path: Path) -
 
 
 @pytest.mark.usefixtures("elsewhere")
-def test_a_process_ends_with_its_parent_all_the_same() -> None:
-    """Where the system does not tell of the end of a process, a thread looks."""
+def test_a_process_still_exits_with_its_parent() -> None:
+    """Without a parent-death signal, a thread polls for the parent."""
     child = "import os, sys, time; from impl.system import die_with_parent; die_with_parent(int(sys.argv[1])); print(os.getpid(), flush=True); time.sleep(600)"
     parent = "import os, subprocess, sys, time; subprocess.run([sys.executable, '-c', sys.argv[1], str(os.getpid())])"
     with subprocess.Popen(
@@ -82,7 +82,7 @@ def test_a_process_ends_with_its_parent_all_the_same() -> None:
 
 
 def test_torture_says_that_it_needs_linux(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Before anything is made."""
+    """It fails before it creates any files."""
     monkeypatch.delattr("resource.prlimit")
     with pytest.raises(CallError, match="cannot run on this system"):
         torture(tmp_path / "torture", lambda: True, seconds=1, nodes=3, clients=1, seed=0)

@@ -1,4 +1,4 @@
-"""Nodes that cannot talk say once why, and what to do, and knock less and less often."""
+"""Nodes that cannot connect log the cause and the remedy once, and back off."""
 
 from __future__ import annotations
 
@@ -73,10 +73,10 @@ CASES: dict[str, tuple[Callable[[Path], Security | None], str, str | None]] = {
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_nodes_that_cannot_talk_say_why_once(
+def test_nodes_that_cannot_connect_log_the_cause_once(
     case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """On both sides, with what to do; and who needs another certificate tries seldom."""
+    """Both sides log it with advice. A node that needs a new certificate retries rarely."""
     other, says, hears = CASES[case]
     rests: dict[str, list[float]] = {"n1": [], "n2": []}
 
@@ -118,15 +118,15 @@ def test_nodes_that_cannot_talk_say_why_once(
     assert longest / 2 <= max(rests["n1"]) <= longest
 
 
-def test_a_clock_that_is_wrong_is_named() -> None:
-    """A certificate cannot be of tomorrow."""
+def test_a_wrong_clock_is_reported() -> None:
+    """A certificate that is not valid yet points to a wrong clock."""
     now = datetime.now(UTC)
     shown = CertificateInfo("n2", "ours", now + timedelta(days=2), now + timedelta(days=4))
     assert "The clock is wrong on this machine" in shown.validity_problem("its", "n2")
 
 
-def test_something_new_is_told() -> None:
-    """And the same again, if all was well in between."""
+def test_only_a_new_problem_is_logged() -> None:
+    """The same problem is logged again if it was resolved in between."""
     news = RepeatFilter()
     asked = [("n1", "down"), ("n1", "down"), ("n2", "down"), ("n1", "expired")]
     assert [news.is_new(*each) for each in asked] == [True, False, True, True]
@@ -134,8 +134,8 @@ def test_something_new_is_told() -> None:
     assert [news.is_new(*each) for each in asked[:3]] == [True, False, False]
 
 
-def test_an_expired_certificate_is_made_anew(tmp_path: Path) -> None:
-    """For the same hosts; and without the authority's key nothing is changed."""
+def test_certify_renews_a_certificate(tmp_path: Path) -> None:
+    """The new one covers the same hosts. Without the authority's key, nothing changes."""
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "store", {"n1": "10.0.0.1"})
     before = (folder / "n1" / "node.pem").read_bytes()

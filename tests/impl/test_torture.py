@@ -1,4 +1,4 @@
-"""`quorate cluster torture` that ends before its time, and its faults for nodes that join."""
+"""`quorate cluster torture`: runs that end early, and faults on nodes that have joined."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ NODES = ("n1", "n2", "n3")
 
 @contextmanager
 def tortured(folder: Path) -> Iterator[subprocess.Popen[str]]:
-    """The command, once all nodes run."""
+    """Start the command, and yield its process once all nodes are listening."""
     command = [sys.executable, "-m", "checker", "torture", "--folder", str(folder), "--seconds", "600"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
@@ -47,7 +47,7 @@ def tortured(folder: Path) -> Iterator[subprocess.Popen[str]]:
 
 
 def test_nodes_do_not_outlive_a_torture_that_is_killed(tmp_path: Path) -> None:
-    """It had no time to stop them."""
+    """The killed command has no chance to stop them."""
     with tortured(tmp_path / "torture") as process:
         nodes = psutil.Process(process.pid).children()
         assert nodes
@@ -55,8 +55,8 @@ def test_nodes_do_not_outlive_a_torture_that_is_killed(tmp_path: Path) -> None:
         assert psutil.wait_procs(nodes, timeout=60)[1] == []
 
 
-def test_a_torture_that_is_interrupted_is_judged(tmp_path: Path) -> None:
-    """And what clients saw is kept."""
+def test_an_interrupted_torture_still_checks_its_history(tmp_path: Path) -> None:
+    """The history is also saved."""
     with tortured(tmp_path / "torture") as process:
         with StoreClient(tmp_path / "torture") as store:
             while not store.list().json()["keys"]:
@@ -68,10 +68,8 @@ def test_a_torture_that_is_interrupted_is_judged(tmp_path: Path) -> None:
     assert (tmp_path / "torture" / "kv.jsonl").read_text()
 
 
-def test_a_node_that_has_joined_suffers_like_the_first_ones(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Its traffic passes proxies, which can cut it, and its lost disk is noticed.  So it is under a name that is used again."""
+def test_faults_also_apply_to_a_node_that_has_joined(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its traffic goes through the proxies, and the loss of its disk is detected, even under a reused name."""
     proxied: set[tuple[str, str]] = set()
 
     def strike(self: Nemesis) -> None:
@@ -124,7 +122,7 @@ def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) ->
         (fails_on_an_empty_disk, "n2 is gone"),
     ],
 )
-def test_a_cluster_that_does_not_recover_is_judged_and_does_not_pass(
+def test_a_cluster_that_does_not_recover_is_checked_and_does_not_pass(
     fault: Any, why: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     folder, struck = tmp_path / "torture", []
@@ -152,7 +150,7 @@ def test_a_cluster_that_does_not_recover_is_judged_and_does_not_pass(
     assert (folder / "strikes.txt").read_text() == "kills n2\n"
 
 
-def test_many_strikes_are_counted_by_their_kinds() -> None:
+def test_many_faults_are_summarised_by_type() -> None:
     assert format_faults(["kills n1", "cuts off n2"]) == "kills n1, cuts off n2"
     assert format_faults(["kills n1", *["cuts off n2"] * LISTED]) == "cuts off a node (30), kills a node (1)"
 

@@ -1,4 +1,4 @@
-"""Transactions of the store: all writes or none, an answer that says why not, and requests that mean nothing refused."""
+"""The store's transactions are atomic, a failed one reports why, and malformed ones are rejected."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def after(*operations: op.Operation) -> machine.State:
 
 
 def test_all_writes_have_one_revision() -> None:
-    """And the reads show what was there before them."""
+    """The transaction's reads see the state before its writes."""
     state, answer = machine.perform(
         after(op.Put("a", b"1"), op.Put("b", b"2")),
         op.Transact((), (A, op.Write("b", None), C), ("a", "b", "c")),
@@ -59,7 +59,7 @@ def test_all_writes_have_one_revision() -> None:
     ],
 )
 def test_nothing_is_done_unless_all_conditions_hold(condition: op.Condition, revision: int) -> None:
-    """The answer names the one that does not."""
+    """The answer identifies the condition that failed."""
     state = after(op.Put("a", b"1"))
     true = (op.Condition("a"), op.Condition("a", 1), op.Condition("a", value=b"1"), op.Condition("c", 0))
     assert machine.perform(state, op.Transact(true, (B,)))[1] == op.Committed(2, ())
@@ -68,7 +68,7 @@ def test_nothing_is_done_unless_all_conditions_hold(condition: op.Condition, rev
 
 
 def test_a_full_store_takes_all_or_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Writes that make room count as well, wherever they stand."""
+    """Deletions in the same transaction free space, wherever they come in it."""
     monkeypatch.setattr(machine, "OVERHEAD", 0)
     rules = Machine(max_size=4)
     state = after(op.Put("a", b"123"))
@@ -76,8 +76,8 @@ def test_a_full_store_takes_all_or_nothing(monkeypatch: pytest.MonkeyPatch) -> N
     assert rules.perform(state, op.Transact((), (B, C, op.Write("a", None))))[1] == op.Committed(2, ())
 
 
-def test_a_repeated_transaction_has_its_effect_once() -> None:
-    """And gets the same answer, with what it read the first time."""
+def test_a_retried_transaction_takes_effect_once() -> None:
+    """It gets the original answer, including the values that it read."""
     state, _ = apply(machine.State(), encode_command(op.Open(), 0, 0))
     asked = op.Transact((op.Condition("a", 0),), (A,), ("a",))
     for _ in range(2):
@@ -85,8 +85,8 @@ def test_a_repeated_transaction_has_its_effect_once() -> None:
         assert (answer, state.revision) == (op.Committed(2, (None,)), 2)
 
 
-def test_what_sessions_remember_takes_room() -> None:
-    """Or transactions that read long values would fill the memory of all nodes."""
+def test_cached_answers_count_towards_the_size_limit() -> None:
+    """Otherwise transactions that read large values could fill the memory of all nodes."""
     state = after(op.Open(), op.Put("a", b"x" * 5000))
     size = state.size
     read = op.Transact((), (B,), ("a",))
@@ -105,14 +105,14 @@ def test_what_sessions_remember_takes_room() -> None:
     assert (len(state.sessions), state.size) == (2, with_b + machine.RECORD_BYTES)
 
 
-def test_a_transaction_reads_only_so_much() -> None:
-    """Its answer would be too long; and then it writes nothing."""
+def test_the_size_of_a_transactions_reads_is_limited() -> None:
+    """A transaction that exceeds the limit writes nothing."""
     state = after(op.Put("a", b"12"), op.Put("b", b"34"))
     assert Machine(max_read=3).perform(state, op.Transact((), (C,), ("a", "b"))) == (state, op.TooMuch(3))
 
 
-def test_a_store_without_transactions_writes_what_released_versions_read() -> None:
-    """Neither its requests nor its state name anything new."""
+def test_a_store_without_transactions_keeps_the_released_format() -> None:
+    """Its encoded state has no new fields."""
     state = after(op.Put("a", b"1"), op.Add("c", 1), op.Acquire("l", "me", 9), op.Open())
     released = "revision now_ms clock read_ms size forgot_ms entries counters locks sessions"
     assert [*REQUESTS.plain(state, machine.State)] == released.split()
@@ -124,8 +124,8 @@ def test_a_store_without_transactions_writes_what_released_versions_read() -> No
 # -- in JSON --
 
 
-def test_a_request_says_what_to_do() -> None:
-    """Values are texts, or any bytes."""
+def test_a_json_request_is_parsed() -> None:
+    """Values are strings or base64."""
     conditions = (
         op.Condition("a", 3),
         op.Condition("b", value=b"\xff"),
@@ -165,15 +165,15 @@ def test_a_request_says_what_to_do() -> None:
         ({"get": ["a"] * 1001}, "at most 1000 steps"),
     ],
 )
-def test_a_request_that_means_nothing_is_refused(body: Any, why: str) -> None:
-    """With the place of the mistake."""
+def test_a_malformed_request_is_rejected(body: Any, why: str) -> None:
+    """The error says where the mistake is."""
     with pytest.raises(HTTPException) as refused:
         parse_transaction(body)
     assert why in refused.value.detail
 
 
-def test_an_answer_has_the_reason() -> None:
-    """In words, and for programs."""
+def test_a_failed_transaction_reports_the_reason() -> None:
+    """The response has a message for people and structured fields for programs."""
     conditions = op.Condition("a", 3), op.Condition("b", 0), op.Condition("c"), op.Condition("d", value=b"")
     asked = op.Transact(conditions, (), ("d", "e"))
     answer = op.Unmet(((0, 4), (1, 5), (2, 0), (3, 6)), (op.Entry(b"\xff", 6), None))
@@ -190,7 +190,7 @@ def test_an_answer_has_the_reason() -> None:
 
 
 def test_nodes_that_cannot_read_a_transaction_never_get_one() -> None:
-    """The refusal says which have to be upgraded."""
+    """The refusal names the nodes that must be upgraded."""
     host: Any = SimpleNamespace(submit=None)
     service: Any = SimpleNamespace(released={"n2": None, "n1": None})
 
@@ -274,10 +274,10 @@ def half_done(rules: Machine, state: machine.State, asked: op.Transact) -> machi
 
 
 @pytest.mark.parametrize("wrong", [without_conditions, half_done])
-def test_clients_see_a_wrong_transaction(
+def test_the_history_check_catches_a_broken_transaction(
     wrong: Callable[[Machine, machine.State, op.Transact], machine.Outcome], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """In simulated time, within a few schedules."""
+    """A few simulated schedules are enough."""
     monkeypatch.setattr(Machine, "transact", wrong)
     subject = load_target("store", ()).subject
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(20))

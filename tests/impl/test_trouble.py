@@ -1,4 +1,4 @@
-"""What commands say of a cluster in trouble: files are missing, certificates are others', nobody answers."""
+"""Error messages for a cluster in trouble: missing files, wrong certificates, and nodes that do not answer."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from impl.services.store.client import StoreClient
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """A command: its exit code, and what it prints, in one line."""
+    """Run a command, and return its exit code and its output on one line."""
     done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
     return done.exit_code, " ".join((done.stdout + done.stderr).split())
 
@@ -50,8 +50,7 @@ def alone(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         ("n1/node.key", "cluster start"),
     ],
 )
-def test_a_file_that_is_missing_is_named(file: str, command: str, tmp_path: Path) -> None:
-    """Also one that cannot be read."""
+def test_a_missing_or_unreadable_file_is_reported(file: str, command: str, tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "store")
     (folder / file).unlink()
@@ -62,16 +61,16 @@ def test_a_file_that_is_missing_is_named(file: str, command: str, tmp_path: Path
     assert (code, f"{file}` cannot be read" in text) == (2, True), text
 
 
-def test_a_node_in_the_foreground_says_what_is_missing(tmp_path: Path) -> None:
-    """In its log, which is all that whoever looks after it can see."""
+def test_a_foreground_node_logs_which_file_is_missing(tmp_path: Path) -> None:
+    """The log is all that the operator of such a node can see."""
     make(tmp_path / "cluster", ["n1"], "store")
     (tmp_path / "cluster" / "n1" / "node.key").unlink()
     node = subprocess.run(local.command(tmp_path / "cluster", "n1"), capture_output=True, text=True)
     assert (node.returncode, "node.key` is missing" in node.stderr) == (2, True), node.stderr
 
 
-def test_certificates_that_are_none_are_named(tmp_path: Path) -> None:
-    """Before a node starts, and before a client asks."""
+def test_invalid_certificates_are_reported(tmp_path: Path) -> None:
+    """They are checked before a node starts, and before a client sends a request."""
     make(tmp_path / "cluster", ["n1"], "store")
     (tmp_path / "cluster" / "n1" / "node.pem").write_text("nothing")
     code, text = run("cluster", "start", cluster=tmp_path / "cluster")
@@ -81,8 +80,7 @@ def test_certificates_that_are_none_are_named(tmp_path: Path) -> None:
     assert (code, "authority.pem` holds no certificate" in text) == (2, True), text
 
 
-def test_the_files_of_another_cluster_are_named(alone: Path, tmp_path: Path) -> None:
-    """Its authority, and its token."""
+def test_a_token_or_authority_of_another_cluster_is_reported(alone: Path, tmp_path: Path) -> None:
     make(tmp_path / "other", ["n1"], "causal-store")
     copy = tmp_path / "copy"
     shutil.copytree(alone, copy)
@@ -97,8 +95,8 @@ def test_the_files_of_another_cluster_are_named(alone: Path, tmp_path: Path) -> 
     assert "certificate" in run("cluster", "status", cluster=copy)[1]
 
 
-def test_what_was_never_sent_was_not_done(tmp_path: Path) -> None:
-    """Where no node runs, nobody has to wonder."""
+def test_a_request_that_was_never_sent_is_reported_as_not_done(tmp_path: Path) -> None:
+    """If no node is running, the outcome is not in doubt."""
     make(tmp_path / "cluster", ["n1", "n2", "n3"], "store")
     with StoreClient(tmp_path / "cluster", patience_s=0.1) as store, pytest.raises(Unanswered) as unanswered:
         store.put("a", b"1")
@@ -113,7 +111,7 @@ class Hangs(BaseRequestHandler):
 
 
 def test_without_a_session_nothing_is_sent(tmp_path: Path) -> None:
-    """Nobody knows whether the session was opened; but what was to be asked in it was not done."""
+    """Whether the session was opened is unknown, but the write that needed it definitely did not happen."""
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "store")
     with TCPServer((LOCAL, 0), Hangs) as server:
@@ -129,8 +127,8 @@ def test_without_a_session_nothing_is_sent(tmp_path: Path) -> None:
     assert (opening.value.done, unanswered.value.done) == (None, False)
 
 
-def test_who_does_not_run_is_not_said_to_be_stopped(tmp_path: Path) -> None:
-    """It may run on another machine."""
+def test_stop_does_not_claim_to_have_stopped_a_node_that_was_not_running(tmp_path: Path) -> None:
+    """The node may be running on another machine."""
     folder = tmp_path / "cluster"
     make(folder, ["n1", "n2"], "causal-store")
     try:
@@ -143,8 +141,8 @@ def test_who_does_not_run_is_not_said_to_be_stopped(tmp_path: Path) -> None:
         local.stop(folder, ["n1"])
 
 
-def test_a_node_ends_when_its_cluster_is_deleted(tmp_path: Path) -> None:
-    """It could go on to write, in vain."""
+def test_a_node_exits_when_its_cluster_folder_is_deleted(tmp_path: Path) -> None:
+    """Otherwise it would keep writing to deleted files."""
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "store")
     local.start(folder, settings.read(folder), ["n1"])

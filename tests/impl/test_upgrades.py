@@ -1,4 +1,4 @@
-"""Folders of nodes that earlier versions have written: they open whole, and what they lack is noticed as before."""
+"""Node folders that earlier versions wrote open with all their data, and lost data is still detected."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ RELEASED = Path(__file__).parent.parent / "released"
 
 
 def unpacked(name: str, folder: Path) -> Path:
-    """The folder of a node."""
+    """Unpack a stored node folder."""
     with tarfile.open(RELEASED / f"{name}.tar.gz") as packed:
         packed.extractall(folder, filter="data")
     return folder
 
 
 @pytest.mark.parametrize(("name", "says"), [("store-5-closed", b"hello"), ("store-5-killed", b"hello again")])
-def test_a_store_goes_on_with_what_an_earlier_version_has_written(
+def test_a_store_continues_from_the_files_of_an_earlier_version(
     name: str, says: bytes, tmp_path: Path
 ) -> None:
-    """Stopped in good order, or killed.  Then its database belongs to this node."""
+    """The old node was stopped cleanly or killed. Opening the database also records its owner."""
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "store")
     unpacked(name, folder / "n1")
@@ -49,7 +49,7 @@ def test_a_store_goes_on_with_what_an_earlier_version_has_written(
 
 @pytest.mark.parametrize("harm", ["gone", "cut", "looked at"])
 def test_a_log_that_an_earlier_version_needs_is_still_needed(harm: str, tmp_path: Path) -> None:
-    """Its database has counted nothing, so nobody can tell whether it has all without the log."""
+    """Its database has no write count, so there is no way to tell whether it is complete without the log."""
     folder = unpacked("store-5-killed", tmp_path / "n1")
     log = folder / "node.db-wal"
     match harm:
@@ -69,7 +69,7 @@ def test_a_log_that_an_earlier_version_needs_is_still_needed(harm: str, tmp_path
 def test_a_node_may_be_killed_while_it_opens_the_files_of_an_earlier_version(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """At each moment it leaves what the next start goes on with."""
+    """The next start recovers all records, whenever the kill happens."""
     folder, copies = unpacked(name, tmp_path / "n1"), []
     for step in ("open", "set"):
         real = getattr(WriteCount, step)

@@ -1,4 +1,4 @@
-"""What a crash can leave of the write-ahead log is no damage, and damage is no crash."""
+"""SQLite's write-ahead log: a crash is never mistaken for corruption, nor corruption for a crash."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ CHANCE = Random(7)
 
 
 def crashed(disk: SQLiteDisk, folder: Path) -> Path:
-    """A copy of the files of a disk that is in use: what a process leaves that is killed now."""
+    """Copy the files of an open disk, as they would be if the process were killed now."""
     shutil.copytree(disk.path.parent, folder)
     return folder
 
@@ -39,7 +39,7 @@ def written(disk: SQLiteDisk, numbers: range) -> None:
 
 @pytest.fixture
 def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SQLiteDisk]:
-    """A disk that begins its log anew from time to time."""
+    """A disk that checkpoints and restarts its log frequently."""
     monkeypatch.setattr(disks, "MAX_LOG", 200_000)
     opened = SQLiteDisk(tmp_path / "disk")
     yield opened
@@ -63,8 +63,8 @@ while True:
 """
 
 
-def test_who_is_killed_finds_all_that_was_written(tmp_path: Path) -> None:
-    """Whenever it happens: while it opens the file, writes, or puts the log into the database."""
+def test_a_killed_writer_recovers_all_acknowledged_writes(tmp_path: Path) -> None:
+    """The kill may come while it opens the file, writes, or checkpoints."""
     acknowledged = 0
     for round_ in range(8):
         writer = subprocess.Popen([sys.executable, "-c", WRITER, str(tmp_path)], stdout=subprocess.PIPE)
@@ -84,8 +84,8 @@ def test_who_is_killed_finds_all_that_was_written(tmp_path: Path) -> None:
     assert {file.name for file in tmp_path.iterdir()} == {"node.db", WRITE_COUNT}
 
 
-def test_a_power_cut_is_no_damage(disk: SQLiteDisk) -> None:
-    """Of the last write any sectors may be there, and others not, also where the log has begun anew."""
+def test_a_torn_last_write_is_not_corruption(disk: SQLiteDisk) -> None:
+    """After a power cut, any subset of that write's sectors may be on disk, even if the log has just restarted."""
     log = disk.path.with_name(LOG)
     torn, anew = log.with_name("torn"), 0
     logs = [log.read_bytes()]
@@ -94,7 +94,7 @@ def test_a_power_cut_is_no_damage(disk: SQLiteDisk) -> None:
         logs.append(log.read_bytes())
     for before, after in pairwise(logs):
         anew += before[:32] != after[:32]
-        # The header is written first, and waited for.
+        # The header is written and synced first.
         old = after[:32] + before[32:].ljust(len(after) - 32, b"\0")
         for _ in range(10):
             sectors = [CHANCE.choice([old, after])[at : at + SECTOR] for at in range(0, len(after), SECTOR)]
@@ -103,8 +103,8 @@ def test_a_power_cut_is_no_damage(disk: SQLiteDisk) -> None:
     assert anew > 1
 
 
-def test_damage_is_noticed(disk: SQLiteDisk, tmp_path: Path) -> None:
-    """Wherever one bit is another one, but in the last write, also if nobody has seen how far the log goes."""
+def test_a_flipped_bit_is_detected(disk: SQLiteDisk, tmp_path: Path) -> None:
+    """This holds anywhere but in the last write, even if the length of the log is unknown."""
     disk._in_log = -1 << 30  # all of it stays in the log
     written(disk, range(12))
     log = disk.path.with_name(LOG)
@@ -122,8 +122,8 @@ def test_damage_is_noticed(disk: SQLiteDisk, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("harm", ["header", "early", "last write", "cut", "empty", "gone"])
-def test_a_node_whose_log_is_not_right_does_not_run(harm: str, disk: SQLiteDisk, tmp_path: Path) -> None:
-    """However often it is started; and it leaves everything as it is."""
+def test_a_node_with_a_damaged_log_refuses_to_start(harm: str, disk: SQLiteDisk, tmp_path: Path) -> None:
+    """Every attempt fails and leaves the files unchanged."""
     written(disk, range(5))
     disk._in_log = -1 << 30
     written(disk, range(5, 30))
@@ -148,15 +148,15 @@ def test_a_node_whose_log_is_not_right_does_not_run(harm: str, disk: SQLiteDisk,
 
 
 def frames_of(log: Path) -> int:
-    """How many frames of a log count: those with its salts."""
+    """Count the valid frames of a log, which are those that have its salts."""
     with log.open("rb") as file:
         salts = file.read(wal.HEADER.size)[16:24]
         heads = iter(lambda: file.read(wal.FRAME.size + PAGE), b"")
         return sum(1 for _ in takewhile(lambda head: head[8:16] == salts, heads))
 
 
-def test_a_log_that_stays_is_still_needed(tmp_path: Path) -> None:
-    """When a disk is full, SQLite cannot put the log into the database at the end."""
+def test_a_log_that_could_not_be_checkpointed_is_still_needed(tmp_path: Path) -> None:
+    """On a full disk, SQLite cannot checkpoint the log when the database is closed."""
     disk = SQLiteDisk(tmp_path)
     disk.write({"a": b"1" * 100_000})
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
@@ -171,8 +171,8 @@ def test_a_log_that_stays_is_still_needed(tmp_path: Path) -> None:
     again.close()
 
 
-def test_who_forgets_to_close_a_disk_does_no_harm(tmp_path: Path) -> None:
-    """Python closes it, and then no log is needed."""
+def test_forgetting_to_close_a_disk_does_no_harm(tmp_path: Path) -> None:
+    """Python closes it, which checkpoints and removes the log."""
     SQLiteDisk(tmp_path).write({"a": b"1"})
     assert {file.name for file in tmp_path.iterdir()} == {"node.db", WRITE_COUNT}
     disk = SQLiteDisk(tmp_path)

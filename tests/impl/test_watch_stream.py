@@ -1,4 +1,4 @@
-"""What a node sends to those who watch, and how the client goes on at another node."""
+"""The stream that a node sends to watchers, and how the client resumes it at another node."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ async def told(response: Any, count: int) -> list[Any]:
 
 
 def test_a_line_has_all_changes_of_a_revision() -> None:
-    """The first one says from where on; a watcher of one key is not told of others."""
+    """The first line gives the starting revision. A watcher of one key gets no changes to other keys."""
     node = Node()
 
     async def watch() -> None:
@@ -80,8 +80,8 @@ def test_a_line_has_all_changes_of_a_revision() -> None:
     asyncio.run(watch())
 
 
-def test_the_answer_ends_when_the_node_stops_or_has_lost_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Until then it says now and then that nothing has changed."""
+def test_the_stream_ends_when_the_node_stops_or_is_partitioned(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Until then, the node sends periodic progress lines."""
     monkeypatch.setattr(watch_route, "PROGRESS_S", 0.001)
 
     async def watch(ends: str) -> None:
@@ -110,8 +110,8 @@ def test_the_answer_ends_when_the_node_stops_or_has_lost_the_others(monkeypatch:
         ("key=a&since=8", "no parameter `since`"),
     ],
 )
-def test_a_request_that_means_nothing_is_refused(query: str, why: str) -> None:
-    """A revision of the future is one of another store."""
+def test_an_invalid_request_is_rejected(query: str, why: str) -> None:
+    """A future revision must come from another store."""
     node = Node()
     for _ in range(7):
         node.ask(op.Put("a", b""))
@@ -120,8 +120,8 @@ def test_a_request_that_means_nothing_is_refused(query: str, why: str) -> None:
     assert why in refused.value.detail
 
 
-def test_changes_that_are_not_kept_are_not_left_out() -> None:
-    """The answer says from where on there are all."""
+def test_a_watch_from_a_compacted_revision_fails() -> None:
+    """The 410 response gives the oldest revision from which a watch is complete."""
     node = Node()
     for _ in range(7):
         node.ask(op.Put("a", b""))
@@ -158,7 +158,7 @@ class Nodes:
 
 
 def lines(*revisions: int, cut: str = "") -> httpx.Response:
-    """An answer with a change for each revision; odd ones change nothing."""
+    """Build a response with a line for each revision. Odd revisions have no changes."""
     changes = {0: [{"key": "k", "value": ""}], 1: []}
     text = "".join(json.dumps({"revision": each, "changes": changes[each % 2]}) + "\n" for each in revisions)
     return httpx.Response(200, text=text + cut)
@@ -169,8 +169,8 @@ def watching(nodes: Nodes, after: int | None = None) -> Watching:
     return Watching(nodes, "k", after=after)  # type: ignore[arg-type]
 
 
-def test_a_client_goes_on_where_it_was() -> None:
-    """At another node, also if a line was cut off; and with the leader if it is sent there."""
+def test_a_client_resumes_from_its_last_revision() -> None:
+    """It fails over to another node, even after a truncated line, and follows a redirect to the leader."""
     leader = httpx.Response(307, headers={"Location": "http://b/v1/watch"})
     nodes = Nodes(
         leader, lines(3, 4, 6, cut='{"revision": 8, "cha'), httpx.ReadTimeout(""), lines(8, 9), lines(10)
@@ -208,7 +208,7 @@ def test_a_watch_ends_if_all_nodes_are_cut_off(idle: Callable[..., httpx.Respons
 
 
 def test_a_client_asks_all_nodes_before_it_gives_up() -> None:
-    """One that runs for longer may still have the changes."""
+    """A node that has been running for longer may still have the changes."""
     gone = [httpx.Response(410, json={"error": "gone", "revision": since}) for since in (9, 7, 8)]
     assert next(iter(watching(Nodes(gone[0], lines(6)), 5)))["revision"] == 6
     with pytest.raises(Forgotten) as forgotten:
@@ -216,8 +216,8 @@ def test_a_client_asks_all_nodes_before_it_gives_up() -> None:
     assert (forgotten.value.after, forgotten.value.since) == (5, 7)
 
 
-def test_a_client_says_why_it_ends() -> None:
-    """A revision that the store never had, or no node that answers."""
+def test_a_client_reports_why_its_watch_ended() -> None:
+    """Either the store never had the revision, or no node answers."""
     with pytest.raises(Refused, match="never had"):
         next(iter(watching(Nodes(httpx.Response(422, json={"error": "has never had 5"})), 5)))
     earlier = httpx.Response(404, json={"error": "Not Found"})

@@ -1,4 +1,4 @@
-"""Those who watch keys: every change once and in order, whatever happens to nodes and however slowly somebody reads."""
+"""Watchers get every change once and in order, despite node failures and slow readers."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from tests.impl.logs import Log
 from tests.impl.runs import find_violation
 
 
-def test_each_request_has_its_changes() -> None:
-    """Those of a transaction have one revision, and keys that expire have their own."""
+def test_each_request_produces_its_changes() -> None:
+    """The changes of a transaction share a revision, and each expired key gets its own."""
     log = Log()
     log.ask(op.Transact((), (op.Write("a", b"1", 100), op.Write("b", b"2", 100), op.Write("c", b"3"))))
     log.ask(op.Add("n", 1))
@@ -42,7 +42,7 @@ def test_each_request_has_its_changes() -> None:
 
 
 def random_request(chance: Random) -> op.Operation:
-    """Some write, with or without an effect."""
+    """Return a random write, which may have no effect."""
     key, value = chance.choice(["a", "ab", "b"]), b"%d" % chance.getrandbits(30)
     writes = op.Write(key, value, chance.choice([0, 150])), op.Write("c", chance.choice([None, value]))
     return chance.choice(
@@ -52,7 +52,7 @@ def random_request(chance: Random) -> op.Operation:
 
 @pytest.mark.parametrize("seed", range(30))
 def test_watchers_get_every_change_once(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Those who read often, and those who do not, whenever they began."""
+    """This holds for fast and slow readers, from any starting revision."""
     monkeypatch.setattr(watching, "MAX_WAITING", 3)
     monkeypatch.setattr(watching, "SCAN_LIMIT", 2)
     monkeypatch.setattr(watching, "MAX_BYTES", 15 + 15 * (seed % 2))
@@ -74,8 +74,8 @@ def test_watchers_get_every_change_once(seed: int, monkeypatch: pytest.MonkeyPat
     assert not len(log.watchers)
 
 
-def test_old_changes_are_forgotten_by_whole_revisions(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Somebody who lacks one is told from where there are all."""
+def test_old_changes_are_dropped_by_whole_revisions(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A watcher that needs a dropped change gets an error with the oldest available revision."""
     monkeypatch.setattr(kept, "MAX_CHANGES", 8)
     log = Log()
     late = log.watch("k0")
@@ -90,8 +90,7 @@ def test_old_changes_are_forgotten_by_whole_revisions(monkeypatch: pytest.Monkey
         log.watchers.take(late)
 
 
-def test_short_values_are_kept_for_longer(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What counts is the memory that the changes take."""
+def test_the_history_is_limited_in_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kept, "MAX_BYTES", 100)
     log = Log()
     for _ in range(20):
@@ -99,8 +98,8 @@ def test_short_values_are_kept_for_longer(monkeypatch: pytest.MonkeyPatch) -> No
     assert 8 <= len(log.changes.after(log.changes.since)) <= 12
 
 
-def test_a_snapshot_says_nothing_of_how_it_came_about() -> None:
-    """Whoever needs an earlier change has to ask another node."""
+def test_installing_a_snapshot_discards_the_history() -> None:
+    """A watcher that needs an earlier change has to try another node."""
     log = Log()
     log.ask(op.Put("a", b"1"))
     old, new = log.watch("a"), log.watch("a", 7)
@@ -133,8 +132,10 @@ def repeats(self: Changes, before: machine.State, after: machine.State) -> list[
 
 
 @pytest.mark.parametrize("wrong", [loses_one, repeats])
-def test_a_wrong_change_is_seen(wrong: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    """In simulated time, by what watchers and writers were told."""
+def test_the_history_check_catches_a_lost_or_repeated_change(
+    wrong: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It compares what watchers and writers observed in a simulation."""
     monkeypatch.setattr(Changes, "add", wrong)
     subject = load_target("store", ()).subject
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(20))
@@ -163,7 +164,7 @@ PUT = {"process": 0, "type": "ok", "f": "put", "key": "a", "value": "1", "versio
         ),
     ],
 )
-def test_what_watchers_may_be_told(history: list[Any], why: str | None) -> None:
-    """All changes of the revisions that they have got, and the same as others."""
+def test_the_check_of_watch_histories(history: list[Any], why: str | None) -> None:
+    """A watcher must get all changes of the revisions that it has seen, and agree with other watchers."""
     found = find_watch_violation(history)
     assert found is None if why is None else why in (found or "")

@@ -1,4 +1,4 @@
-"""What services say of their HTTP interfaces, and what is refused before a node is asked."""
+"""The OpenAPI documents of the services, and the requests that are rejected before they reach a node."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PLACE = NodeConfig("a", ("a", "b", "c"), {}, Timing(), "secret")
 
 
 def asked(service: str, method: str, path: str, host: Any = None, **request: Any) -> httpx.Response:
-    """What the HTTP interface of a service answers, with no node behind it but that of the test."""
+    """Send a request to a service's HTTP application, with at most a fake node behind it."""
     transport = httpx.ASGITransport(assemble(service, PLACE).application(host))
 
     async def ask() -> httpx.Response:
@@ -36,7 +36,7 @@ def asked(service: str, method: str, path: str, host: Any = None, **request: Any
 
 
 @pytest.mark.parametrize("service", SERVICES)
-def test_the_document_of_a_service_is_openapi(service: str) -> None:
+def test_each_service_has_a_valid_openapi_document(service: str) -> None:
     document = asked(service, "GET", "/openapi.json").json()
     validate(document, cls=OpenAPIV31SpecValidator)
     paths = [re.sub(r"\{\w+\}", "{}", path) for path in document["paths"]]
@@ -57,10 +57,10 @@ def test_the_document_of_a_service_is_openapi(service: str) -> None:
         ("PUT", "/v1/kv/a", {}, b"1" * (MAX_BODY + 1), 413),
     ],
 )  # fmt: skip
-def test_a_body_has_a_length_and_a_type(
+def test_a_body_needs_a_length_and_a_content_type(
     method: str, path: str, headers: dict[str, str], body: bytes | None, status: int
 ) -> None:
-    """Or the answer says what is missing, and the document knows this answer."""
+    """The error says what is missing, and the OpenAPI document lists its status."""
     answer = asked("store", method, path, headers=headers, content=endless() if body is None else body)
     assert (answer.status_code, [*answer.json()]) == (status, ["error"])
     described = asked("store", "GET", "/openapi.json").json()["paths"]
@@ -85,7 +85,7 @@ def test_a_client_that_hangs_up_is_no_server_error() -> None:
     assert sent[0]["status"] == 400
 
 
-def test_whoever_shows_no_token_is_told_how() -> None:
+def test_a_request_without_a_valid_token_gets_a_bearer_challenge() -> None:
     for given in ("", "secret", "Basic secret", "Bearer secre", "Bearer"):
         answer = asked("store", "GET", "/v1/status", headers={"Authorization": given})
         assert (answer.status_code, answer.headers["WWW-Authenticate"]) == (401, "Bearer")
@@ -101,7 +101,7 @@ def test_whoever_shows_no_token_is_told_how() -> None:
         ("two-phase-bank", "/v1/balances"),
     ],
 )
-def test_a_method_that_means_nothing_is_answered_with_those_that_do(service: str, path: str) -> None:
+def test_an_unsupported_method_gets_a_405_with_the_allowed_ones(service: str, path: str) -> None:
     answer = asked(service, "PATCH", path)
     assert answer.status_code == 405
     methods = {method.strip() for method in answer.headers["Allow"].split(",")}
@@ -111,14 +111,14 @@ def test_a_method_that_means_nothing_is_answered_with_those_that_do(service: str
 
 @pytest.mark.parametrize("header", ["If-Match", "If-None-Match", "If-Unmodified-Since"])
 @pytest.mark.parametrize("service", ["store", "causal-store", "failover"])
-def test_a_condition_that_nobody_looks_at_is_refused(service: str, header: str) -> None:
+def test_an_unsupported_condition_header_is_rejected(service: str, header: str) -> None:
     for method in ("PUT", "DELETE"):
         answer = asked(service, method, "/v1/kv/a", headers={header: "*"}, content=b"")
         assert (answer.status_code, header in answer.json()["error"]) == (422, True)
 
 
-def test_there_are_as_many_registers_as_heartbeats_can_carry() -> None:
-    """Those that there are can be used."""
+def test_the_number_of_registers_is_limited() -> None:
+    """Heartbeats have to carry them all. Existing registers stay writable at the limit."""
 
     class Reached(Exception):
         """A node was asked."""
@@ -144,12 +144,12 @@ def test_there_are_as_many_registers_as_heartbeats_can_carry() -> None:
 
 
 async def endless() -> AsyncIterator[bytes]:
-    """A body of which nobody knows the length."""
+    """Yield a body of unknown length."""
     yield b"1"
 
 
 def schemas(data: Any) -> list[Any]:
-    """All schemas in a document, those in others left out."""
+    """Return the top-level schemas in an OpenAPI document."""
     if isinstance(data, list):
         return [schema for each in data for schema in schemas(each)]
     if not isinstance(data, dict):
