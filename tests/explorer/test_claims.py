@@ -1,4 +1,4 @@
-"""What the stage says about a trace must be true: its verdicts, and the cause that side by side names."""
+"""What the stage says about a trace must be true: its verdicts, and the cause that the side-by-side view names."""
 
 from pathlib import Path
 

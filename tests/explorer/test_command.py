@@ -1,4 +1,4 @@
-"""`quorate explore`, as far as a command ends by itself: pages that are saved, and calls that are wrong."""
+"""The uses of `quorate explore` that exit by themselves: saving a page, and usage errors."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def saved(file: Path) -> Any:
     return json.loads(found.group(1))
 
 
-def test_a_counterexample_is_saved_as_a_page_that_needs_nothing_else(tmp_path: Path) -> None:
+def test_a_counterexample_is_saved_as_a_self_contained_page(tmp_path: Path) -> None:
     page = tmp_path / "page.html"
     done = quorate("explore", LETTERS, "--property", "somebody_is_calm", "--save", page)
     assert done.exit_code == 0, done.output
@@ -58,13 +58,13 @@ def test_a_saved_trace_is_shown_with_its_constants(tmp_path: Path, suffix: str) 
     assert {one["name"]: one["value"] for one in data["common"]["about"]["constants"]} == {"readers": "3"}
 
 
-def test_a_witness_is_a_run_too(tmp_path: Path) -> None:
+def test_a_witness_trace_can_be_saved(tmp_path: Path) -> None:
     page = tmp_path / "page.html"
     assert quorate("explore", LETTERS, "--property", "somebody_is_cross", "--save", page).exit_code == 0
     assert len(saved(page)["views"]) == 2
 
 
-def test_where_a_check_has_no_run_to_show_it_says_its_verdict(tmp_path: Path) -> None:
+def test_a_check_without_a_trace_reports_its_verdict(tmp_path: Path) -> None:
     done = quorate(
         "explore", "two-phase-commit", "--property", "consistency", "--save", tmp_path / "page.html"
     )
@@ -73,7 +73,7 @@ def test_where_a_check_has_no_run_to_show_it_says_its_verdict(tmp_path: Path) ->
     assert "exhaustive" in done.output
 
 
-def test_a_port_that_is_taken_is_an_error_only_if_it_was_asked_for() -> None:
+def test_a_requested_port_that_is_in_use_is_an_error() -> None:
     with open_listener(0) as taken:
         done = quorate("explore", LETTERS, "--no-open", "--port", taken.getsockname()[1])
     assert done.exit_code == 2
@@ -86,7 +86,7 @@ def test_without_a_spec_the_start_page_is_served(monkeypatch: pytest.MonkeyPatch
     assert "Missing argument 'SPEC'" in quorate("explore", "-c", "nodes=5").output
 
 
-def test_a_mistake_in_the_spec_is_told_in_the_terminal() -> None:
+def test_a_spec_error_is_reported_in_the_terminal() -> None:
     done = quorate("explore", "no-such-spec", "--no-open")
     assert done.exit_code == 2
     assert "call/unknown-spec" in done.output
@@ -120,9 +120,7 @@ class Faulty(Model[Count]):
         ("3", "action/wrong-type"),
     ],
 )
-def test_an_initial_state_that_cannot_be_made_is_told_as_in_a_check(
-    begins: str, code: str, tmp_path: Path
-) -> None:
+def test_a_faulty_initial_state_is_reported_as_in_a_check(begins: str, code: str, tmp_path: Path) -> None:
     (tmp_path / "faulty.py").write_text(FAULTY.format(begins=begins))
     for command in (["explore", "--save", tmp_path / "run.html"], ["check"]):
         done = quorate(*command, tmp_path / "faulty.py")

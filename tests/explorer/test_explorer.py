@@ -1,4 +1,4 @@
-"""What the page is told of runs: steps, properties, links that fit or not, and the same run elsewhere."""
+"""The data that the page gets about a trace: steps, properties, and links, including links that no longer fit."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from tests.explorer.walks import LETTERS, explorer_of, offered, possible, step, 
 
 
 @pytest.mark.parametrize("spec", [LETTERS, *(entry.id for entry in library()[0])])
-def test_every_spec_can_be_played_and_its_link_gives_the_same_run(spec: str) -> None:
-    """In another explorer, that is: nothing but the link is known there."""
+def test_every_spec_can_be_played_and_its_link_gives_the_same_trace(spec: str) -> None:
+    """The link is opened in a new explorer, which has no other information."""
     view = walk(explorer_of(spec), 20)
     again = explorer_of(spec).look({"run": view["run"]})
     assert again == view
@@ -22,8 +22,8 @@ def test_every_spec_can_be_played_and_its_link_gives_the_same_run(spec: str) -> 
     assert again["lights"]
 
 
-def test_the_run_is_longer_by_each_step_and_a_step_from_an_earlier_state_begins_another() -> None:
-    """What came after that state is forgotten."""
+def test_a_step_extends_the_trace_and_a_step_from_an_earlier_state_branches() -> None:
+    """The steps after that state are discarded."""
     explorer = explorer_of("two-phase-commit")
     view = walk(explorer, 5)
     assert [view["at"], len(view["chart"]["rows"])] == [5, 6]
@@ -33,7 +33,7 @@ def test_the_run_is_longer_by_each_step_and_a_step_from_an_earlier_state_begins_
     assert [other["at"], len(other["chart"]["rows"])] == [3, 4]
 
 
-def test_a_violation_shows_its_light_since_its_step_and_says_why() -> None:
+def test_a_violation_is_indicated_from_its_step_on_and_explained() -> None:
     explorer = explorer_of(LETTERS)
     view = explorer.look({})
     for reader in ("r1", "r2"):
@@ -50,8 +50,8 @@ def test_a_violation_shows_its_light_since_its_step_and_says_why() -> None:
     assert view["chart"]["rows"][2]["broken"] == ["somebody_is_calm"]
 
 
-def test_what_a_bound_forbids_is_there_with_the_bound_and_cannot_be_taken() -> None:
-    """A term beyond the largest is no guard of the protocol."""
+def test_a_step_beyond_a_bound_is_listed_with_the_bound_and_cannot_be_taken() -> None:
+    """The limit on terms is a bound of the model, not a guard of the protocol."""
     explorer = explorer_of("raft", "max_term=1")
     view = explorer.look({})
     view = explorer.look({"run": view["run"], "take": step(view, "n1", "election")})
@@ -64,7 +64,7 @@ def test_what_a_bound_forbids_is_there_with_the_bound_and_cannot_be_taken() -> N
     assert "max_term" in refused["parted"]["why"][0]
 
 
-def test_what_a_guard_forbids_is_told_with_the_guard() -> None:
+def test_a_disabled_step_is_reported_with_its_guard() -> None:
     explorer = explorer_of(LETTERS)
     view = explorer.look({})
     view = explorer.look({"run": view["run"], "take": step(view, "<b>r</b>1", "reads")})
@@ -76,7 +76,7 @@ def test_what_a_guard_forbids_is_told_with_the_guard() -> None:
 
 
 def test_a_link_opens_with_other_constants_as_far_as_it_fits() -> None:
-    """With more nodes the same steps are there; with fewer, one is missing, and the page says which."""
+    """With more nodes all steps replay. With fewer, the page says which step is impossible."""
     view = explorer_of("two-phase-commit").look({})
     explorer = explorer_of("two-phase-commit")
     for rm in ("rm1", "rm3"):
@@ -100,14 +100,14 @@ def test_a_link_opens_with_other_constants_as_far_as_it_fits() -> None:
         (["rm_prepares", {"rm": 5}], "not JSON for"),
     ],
 )
-def test_a_step_that_does_not_fit_ends_the_run_with_the_reason(taken: Any, why: str) -> None:
+def test_an_impossible_step_ends_the_trace_with_the_reason(taken: Any, why: str) -> None:
     explorer = explorer_of("two-phase-commit")
     view = explorer.look({"run": explorer.look({})["run"], "take": taken})
     assert view["parted"]["step"] == 1
     assert why in " ".join(view["parted"]["why"])
 
 
-def test_a_run_that_cannot_begin_here_leaves_the_reader_at_the_beginning() -> None:
+def test_a_link_of_another_spec_opens_at_the_initial_state() -> None:
     link = explorer_of("paxos").look({})["run"]
     view = explorer_of("raft").look({"run": link})
     assert view["at"] == 0
@@ -123,6 +123,6 @@ def test_several_initial_states_are_offered() -> None:
     assert other["run"] != view["run"]
 
 
-def test_a_constant_that_the_model_refuses_is_an_error_of_the_call() -> None:
+def test_an_invalid_constant_is_a_call_error() -> None:
     with pytest.raises(CallError):
         explorer_of("raft").look({"run": encode_link(LinkedTrace(constants={"nodes": "many"}))})

@@ -1,6 +1,6 @@
-"""What people do with the page, in a real browser: with a mouse, with the keyboard alone, on a phone, without a network.
+"""User journeys in a real browser: with a mouse, with only the keyboard, on a phone, and offline.
 
-A test waits for what the page shows, never for a time.
+Tests wait for page content, never for a fixed time.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ Serve = Callable[..., str]
 
 @pytest.fixture
 def opened(chromium: Any) -> Iterator[Callable[..., Page]]:
-    """Opens pages without a network: whatever they want from elsewhere than this machine is an error."""
+    """A function that opens pages offline. Any request to another host is an error."""
     contexts: list[Any] = []
     wrong: list[str] = []
 
@@ -64,7 +64,7 @@ def is_elsewhere(url: str) -> bool:
 
 
 def at_step(page: Page, number: int, of: int) -> None:
-    """Wait until the page shows a step of the run."""
+    """Wait until the page shows a step of the trace."""
     page.locator("#bar span", has_text=re.compile(f"^step {number} of {of}$")).wait_for()
 
 
@@ -74,8 +74,8 @@ def press(page: Page, name: str, number: int) -> None:
     at_step(page, number, number)
 
 
-def test_a_run_to_a_violation_by_clicks_and_its_link(serve: Serve, opened: Callable[..., Page]) -> None:
-    """Two leaders in one term: a vote is forgotten in a crash. Then the link is opened elsewhere, and stepped back."""
+def test_clicking_to_a_violation_and_sharing_its_link(serve: Serve, opened: Callable[..., Page]) -> None:
+    """A crash loses a vote, which gives two leaders in one term. The link is then opened on another server."""
     page = opened(serve("raft-forgets-vote"))
     press(page, "^n1: election timeout", 1)
     press(page, "^deliver RequestVote t1 from n1 to n2$", 2)
@@ -104,10 +104,10 @@ def test_a_run_to_a_violation_by_clicks_and_its_link(serve: Serve, opened: Calla
     "spec",
     [entry.id for entry in library()[0] if entry.variant_of is None],
 )
-def test_twenty_clicks_in_every_protocol_and_the_link_of_the_run(
+def test_twenty_random_clicks_in_every_protocol_survive_a_reload(
     spec: str, serve: Serve, opened: Callable[..., Page]
 ) -> None:
-    """Fewer where nothing more can happen.  The page is the same after it was opened again."""
+    """The test stops early if no step is enabled."""
     page, random = opened(serve(spec), reduced_motion="reduce"), Random(spec)
     steps = page.locator("#state button.step:not(.closed), #state button[data-key^='deliver ']")
     for number in range(1, 21):
@@ -122,8 +122,7 @@ def test_twenty_clicks_in_every_protocol_and_the_link_of_the_run(
 
 
 def test_figure_8_is_four_clicks_from_its_decisive_step(serve: Serve, opened: Callable[..., Page]) -> None:
-    """The run, the step with what the variant says of its mistake, the reason of what is violated.  An exercise asks for the step: so
-    nothing marks it before."""
+    """The decisive step is not marked until the user asks for it, because an exercise asks for that step."""
     page = opened(serve("raft-commits-earlier-terms"))
     page.get_by_role("link", name="raft figure 8").click()
     at_step(page, 0, 24)
@@ -152,8 +151,8 @@ def test_a_grey_step_leads_to_the_constant_that_rules_it_out(
     page.locator("[aria-label='n1'] button:not(.closed)", has_text="election timeout").wait_for()
 
 
-def test_with_the_keyboard_alone(serve: Serve, opened: Callable[..., Page]) -> None:
-    """Tab reaches the steps, Enter takes them, arrows go through the run, and the focus stays where it is of use."""
+def test_the_page_works_with_only_the_keyboard(serve: Serve, opened: Callable[..., Page]) -> None:
+    """Tab reaches the steps, Enter takes them, arrows move through the trace, and the focus stays on the cards."""
     page = opened(serve(LETTERS))
 
     def tab_to(name: str) -> None:
@@ -198,8 +197,8 @@ def test_on_a_phone_nothing_is_cut_off(serve: Serve, opened: Callable[..., Page]
     at_step(page, 2, 3)
 
 
-def test_texts_of_a_spec_stay_texts(serve: Serve, opened: Callable[..., Page]) -> None:
-    """A docstring that looks like markup is shown, and does nothing."""
+def test_text_from_a_spec_is_not_interpreted_as_html(serve: Serve, opened: Callable[..., Page]) -> None:
+    """A docstring that looks like markup is shown literally."""
     page = opened(serve(LETTERS))
     assert "<img src=x" in page.locator("#caption").inner_text()
     assert page.locator("img").count() == 0
@@ -215,7 +214,7 @@ def test_a_link_that_does_not_fit_says_where_and_why(serve: Serve, opened: Calla
     assert "rm3" in told.inner_text()
 
 
-def test_a_search_adds_its_run_and_the_correct_protocol_parts_from_it(
+def test_a_search_extends_the_trace_and_the_correct_protocol_diverges_from_it(
     serve: Serve, opened: Callable[..., Page]
 ) -> None:
     page = opened(serve("two-phase-commit-decides-early"))
@@ -227,7 +226,7 @@ def test_a_search_adds_its_run_and_the_correct_protocol_parts_from_it(
     page.locator(".answer", has_text="They diverge at step").wait_for()
 
 
-def test_a_saved_page_goes_through_the_run_without_a_server(
+def test_a_saved_page_steps_through_its_trace_without_a_server(
     opened: Callable[..., Page], tmp_path: Path
 ) -> None:
     file = tmp_path / "page.html"

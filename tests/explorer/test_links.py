@@ -1,4 +1,4 @@
-"""Links: what is written is read again, and what is no link is refused whole."""
+"""Traces round-trip through links, and an invalid link is rejected entirely."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ def packed(text: bytes) -> str:
     return urlsafe_b64encode(zlib.compress(text, wbits=-15)).decode().rstrip("=")
 
 
-def test_a_run_is_read_as_it_was_written() -> None:
+def test_a_trace_round_trips_through_a_link() -> None:
     assert decode_link(encode_link(RUN)) == RUN
     assert decode_link("") == LinkedTrace()
 
 
 @pytest.mark.parametrize("cut", [1, 2, 5, 20])
-def test_a_link_that_was_cut_off_is_refused(cut: int) -> None:
-    """A run that lacks its end would be another run."""
+def test_a_truncated_link_is_rejected(cut: int) -> None:
+    """Without its end, it would be a different trace."""
     with pytest.raises(CallError, match="does not contain a valid trace"):
         decode_link(encode_link(RUN)[:-cut])
 
@@ -43,7 +43,7 @@ def test_a_link_that_was_cut_off_is_refused(cut: int) -> None:
     ],
     ids=lambda text: repr(text[:12]),
 )
-def test_what_is_no_run_is_refused(text: bytes) -> None:
+def test_a_link_whose_content_is_not_a_trace_is_rejected(text: bytes) -> None:
     with pytest.raises(CallError):
         decode_link(packed(text))
 

@@ -1,4 +1,4 @@
-"""Messages of a cluster: where they were sent, and a run in which one was lost."""
+"""A cluster's messages in the explorer: the step that sent each one, and traces in which one is lost."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ def under_way(view: dict[str, Any]) -> list[tuple[str, str]]:
     return [(message["from"], message["to"]) for message in view["steps"]["messages"]]
 
 
-def test_to_lose_a_message_changes_the_step_that_sent_it_and_keeps_the_others() -> None:
+def test_losing_a_message_changes_the_step_that_sent_it_and_keeps_the_others() -> None:
     explorer = explorer_of("raft")
     view = explorer.look({})
     for lane in ("n1", "n3"):
         view = explorer.look({"run": view["run"], "take": step(view, lane, "election")})
     assert under_way(view) == [("n1", "n2"), ("n1", "n3"), ("n3", "n1"), ("n3", "n2")]
-    for place, left in ((0, 3), (0, 2)):  # of one step both messages, one after the other
+    for place, left in ((0, 3), (0, 2)):  # lose both messages of one step, one at a time
         packet = view["steps"]["messages"][place]["packet"]
         view = explorer.lose({"run": view["run"], "at": view["at"], "packet": packet})
         assert view["parted"] is None
@@ -61,7 +61,7 @@ def test_messages_to_a_node_that_is_down_wait() -> None:
     assert next(card for card in view["state"]["cards"] if card["name"] == "n2")["down"]
 
 
-def test_links_with_order_deliver_the_first_message_first() -> None:
+def test_fifo_links_deliver_the_oldest_message_first() -> None:
     explorer = explorer_of("raft", "fifo=yes")
     view = explorer.look({})
     for _ in range(2):

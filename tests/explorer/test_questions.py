@@ -1,4 +1,4 @@
-"""The larger questions of a reader: can it still go wrong, and what does the correct protocol do?"""
+"""Searching for a violation from the current state, and comparing a trace with the correct protocol."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def hunted(explorer: Explorer, view: dict[str, Any]) -> dict[str, Any]:
     return wait_for(explorer._hunt)
 
 
-def test_a_violation_is_found_from_the_state_on_the_screen_and_can_be_seen() -> None:
+def test_a_violation_is_found_from_the_current_state_and_extends_the_trace() -> None:
     explorer = explorer_of("two-phase-commit-decides-early")
     view = explorer.look({})
     view = explorer.look({"run": view["run"], "take": step(view, "rm1", "prepares")})
@@ -34,8 +34,8 @@ def test_a_violation_is_found_from_the_state_on_the_screen_and_can_be_seen() -> 
     assert longer["chart"]["rows"][-1]["broken"]
 
 
-def test_where_nothing_is_found_the_answer_says_how_far_that_goes() -> None:
-    """With all states seen it is a no; with bounds reached, a no within them."""
+def test_a_search_that_finds_nothing_says_how_complete_it_was() -> None:
+    """An exhaustive search answers no. One that reached a bound answers no within the bounds."""
     explorer = explorer_of("two-phase-commit")
     assert hunted(explorer, explorer.look({}))["said"].startswith("No: no further safety property")
     explorer = explorer_of("paxos")
@@ -43,14 +43,14 @@ def test_where_nothing_is_found_the_answer_says_how_far_that_goes() -> None:
     assert not answer["found"]
 
 
-def test_bounds_that_kept_a_search_from_going_on_are_named() -> None:
+def test_bounds_that_limited_a_search_are_named() -> None:
     explorer = explorer_of("two-phase-commit-sites", "requests=1", "max_in_flight=1", "crashes=0")
     answer = hunted(explorer, explorer.look({}))
     assert answer["said"].startswith("No, within the bounds of this model")
     assert any("max_in_flight" in line for line in answer["more"])
 
 
-def test_a_search_that_was_stopped_excludes_nothing() -> None:
+def test_a_stopped_search_is_inconclusive() -> None:
     explorer = explorer_of("raft")
     view = explorer.look({})
     explorer.hunt({"run": view["run"]})
@@ -61,8 +61,8 @@ def test_a_search_that_was_stopped_excludes_nothing() -> None:
     assert answer["said"].startswith("Inconclusive. No violation was found")
 
 
-def test_a_search_without_time_promises_no_more_steps_than_its_bounds_allow() -> None:
-    """With one message under way, two servers cannot both ask for votes: no depth excludes what follows from that."""
+def test_an_unfinished_search_claims_its_depth_only_within_the_bounds() -> None:
+    """With one message in flight, two servers cannot both request votes, so no depth rules out what would follow."""
     for spec, constants, said in (
         ("raft", ("max_in_flight=1",), "steps within the bounds of this model."),
         ("paxos", (), "steps."),
@@ -73,8 +73,8 @@ def test_a_search_without_time_promises_no_more_steps_than_its_bounds_allow() ->
         assert wait_for(hunt)["said"].endswith(said)
 
 
-def test_beyond_the_boundary_nothing_is_looked_at_and_the_answer_says_so() -> None:
-    """No state was seen, so nothing holds."""
+def test_a_search_from_beyond_the_boundary_is_inconclusive() -> None:
+    """It explores no state, so it cannot claim that anything holds."""
     explorer = explorer_of(COUNTS)
     view = explorer.look({})
     assert hunted(explorer, view)["more"] == ["bound reached: the declared boundary, first by counts()"]
@@ -85,8 +85,8 @@ def test_beyond_the_boundary_nothing_is_looked_at_and_the_answer_says_so() -> No
     assert [light["state"] for light in view["lights"]] == ["holds"]
 
 
-def test_what_is_violated_already_is_not_asked_again() -> None:
-    """A search that ends with what is on the screen says nothing."""
+def test_a_property_that_is_already_violated_is_not_searched_for() -> None:
+    """Finding the state that is already on the screen would be useless."""
     explorer = explorer_of(LETTERS)
     view = explorer.look({})
     for reader in ("<b>r</b>1", "<b>r</b>2"):
@@ -96,8 +96,8 @@ def test_what_is_violated_already_is_not_asked_again() -> None:
     assert "`somebody_is_calm` is violated already" in answer["more"]
 
 
-def test_the_correct_protocol_parts_from_the_run_and_says_why() -> None:
-    """A vote that was forgotten is the first difference; the reply that follows from that is refused."""
+def test_the_comparison_shows_where_and_why_the_correct_protocol_diverges() -> None:
+    """The forgotten vote is the first difference. The reply that it causes cannot be delivered in correct Raft."""
     explorer = explorer_of("raft-forgets-vote")
     link = explorer.link_of_property("election_safety")
     beside = explorer.beside({"run": link, "other": "raft"})
@@ -107,7 +107,7 @@ def test_the_correct_protocol_parts_from_the_run_and_says_why() -> None:
     assert [light for light in beside["lights"] if light["state"] == "violated"] == []
 
 
-def test_relatives_begin_with_what_a_variant_derives_from() -> None:
+def test_the_related_specs_of_a_variant_start_with_its_original() -> None:
     names = [one["name"] for one in explorer_of("raft-forgets-vote").relatives({})["relatives"]]
     assert names[0] == "raft"
     assert "raft-forgets-vote" not in names

@@ -1,4 +1,4 @@
-"""The server answers its own page on this machine, and nobody else."""
+"""The explorer's server answers only its own page on this machine."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def client(serve: Callable[..., str]) -> Iterator[httpx.Client]:
 
 
 def named(client: httpx.Client, host: str) -> dict[str, str]:
-    """The header that names a host; PORT stands for the server's own port."""
+    """Build a Host header. PORT is replaced by the server's port, and NEXT by the one after it."""
     port = client.base_url.port or 0
     return {"Host": host.replace("NEXT", str(port + 1)).replace("PORT", str(port))}
 
@@ -38,19 +38,19 @@ def test_every_file_of_the_page_is_served_and_loads_nothing_from_elsewhere(clien
     "host", ["example.org", "localhost", "localhost:NEXT", "localhost.example.org:PORT", ""]
 )
 def test_a_request_for_another_host_is_refused(client: httpx.Client, host: str) -> None:
-    """A page from elsewhere may have let its own name mean this machine."""
+    """This prevents DNS rebinding, where another site points its own name at this machine."""
     assert client.get("/", headers=named(client, host)).status_code == 421
     assert client.post("/ask/look", json={}, headers=named(client, host)).status_code == 421
 
 
 @pytest.mark.parametrize("host", ["localhost:PORT", "127.0.0.1:PORT", "LOCALHOST:PORT"])
-def test_names_of_this_machine_are_answered(client: httpx.Client, host: str) -> None:
+def test_local_host_names_are_accepted(client: httpx.Client, host: str) -> None:
     assert client.get("/", headers=named(client, host)).status_code == 200
 
 
 @pytest.mark.parametrize(("port", "host"), [(80, "localhost"), (80, "127.0.0.1"), (8080, "localhost:8080")])
-def test_the_usual_port_is_no_part_of_a_name(port: int, host: str) -> None:
-    """Nothing listens here: only root may use port 80 on many systems."""
+def test_the_host_header_may_omit_port_80(port: int, host: str) -> None:
+    """The test opens no socket, because on many systems only root may use port 80."""
     app = httpx.ASGITransport(application(explorer_of(LETTERS), port))
 
     async def answered() -> int:
@@ -60,8 +60,8 @@ def test_the_usual_port_is_no_part_of_a_name(port: int, host: str) -> None:
     assert asyncio.run(answered()) == 200
 
 
-def test_a_question_is_answered_as_json_and_only_asked_as_json(client: httpx.Client) -> None:
-    """What a form of another page can send is no question."""
+def test_a_query_must_be_posted_as_json(client: httpx.Client) -> None:
+    """So a form on another site cannot send one."""
     assert client.post("/ask/look", json={}).json()["at"] == 0
     plain = client.post("/ask/look", content="{}", headers={"Content-Type": "text/plain"})
     assert plain.status_code == 415
@@ -80,7 +80,7 @@ def test_a_question_is_answered_as_json_and_only_asked_as_json(client: httpx.Cli
         ("/ask/why", '{"property": "no_such"}', 422),
     ],
 )
-def test_a_wrong_question_is_refused(client: httpx.Client, path: str, content: str, status: int) -> None:
+def test_an_invalid_query_is_rejected(client: httpx.Client, path: str, content: str, status: int) -> None:
     answer = client.post(path, content=content, headers={"Content-Type": "application/json"})
     assert answer.status_code == status
 

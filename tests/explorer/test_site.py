@@ -1,4 +1,4 @@
-"""The site without a server, as far as no browser is needed: what it holds, and what its Python answers."""
+"""The static site, tested without a browser: the files that it contains, and the answers of its Python code."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def files_in(site: Path) -> dict[str, bytes]:
 
 
 def copy_of_pyodide(folder: Path, version: str = PYODIDE_VERSION) -> Path:
-    """What looks like a copy of Pyodide to whoever does not run it."""
+    """Create a folder that looks like a copy of Pyodide, but cannot run."""
     folder.mkdir()
     for name in PYODIDE:
         (folder / name).write_text(json.dumps({"version": version}))
@@ -62,7 +62,7 @@ def copy_of_pyodide(folder: Path, version: str = PYODIDE_VERSION) -> Path:
 
 @pytest.fixture(scope="module")
 def ask(site: Path, tmp_path_factory: pytest.TempPathFactory) -> Any:
-    """Asks Python as the page does: with the files of the archive alone, and without threads."""
+    """A function that queries Python as the page does: with only the archive's files, and without threads."""
     folder = tmp_path_factory.mktemp("unpacked")
     for name, data in files_in(site).items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
@@ -85,11 +85,11 @@ def ask(site: Path, tmp_path_factory: pytest.TempPathFactory) -> Any:
         process.stdin.close()
 
 
-# -- what it holds --
+# -- the files --
 
 
 @pytest.mark.external
-def test_a_site_is_the_same_every_time(site: Path, tmp_path: Path) -> None:
+def test_the_build_is_reproducible(site: Path, tmp_path: Path) -> None:
     other = build_example_site(tmp_path)
     files = sorted(file.relative_to(site) for file in site.rglob("*") if file.is_file())
     assert files == sorted(file.relative_to(other) for file in other.rglob("*") if file.is_file())
@@ -97,7 +97,7 @@ def test_a_site_is_the_same_every_time(site: Path, tmp_path: Path) -> None:
 
 
 @pytest.mark.external
-def test_it_holds_no_path_of_this_machine_and_names_no_other_host(site: Path) -> None:
+def test_the_site_contains_no_local_path_and_names_no_other_host(site: Path) -> None:
     own = {str(Path.home()), ROOT, sys.prefix, gettempdir() + "/"} - {"/"}
     for file in [*site.iterdir(), *site.glob("recordings/*")]:
         if file.suffix in (".html", ".js", ".css", ".txt"):
@@ -110,7 +110,7 @@ def test_it_holds_no_path_of_this_machine_and_names_no_other_host(site: Path) ->
 
 
 @pytest.mark.external
-def test_it_holds_the_sources_that_answer_and_no_others(site: Path) -> None:
+def test_the_archive_contains_only_the_sources_that_the_page_needs(site: Path) -> None:
     names = list(files_in(site))
     rooms = {"/".join(name.split("/")[:2]) for name in names}
     assert "checker/lang" in rooms
@@ -122,7 +122,7 @@ def test_it_holds_the_sources_that_answer_and_no_others(site: Path) -> None:
 
 
 @pytest.mark.external
-def test_every_file_that_a_page_names_is_there(site: Path) -> None:
+def test_every_file_that_a_page_refers_to_exists(site: Path) -> None:
     named = set()
     for file in site.iterdir():
         if file.suffix == ".html":
@@ -149,7 +149,7 @@ def test_the_start_page_has_every_protocol(site: Path) -> None:
     assert sorted(ids) == sorted(entry.id for entry in library()[0])
 
 
-# -- what its Python answers --
+# -- the answers of its Python code --
 
 
 @pytest.mark.external
@@ -160,8 +160,8 @@ def test_a_step_is_taken(ask: Ask) -> None:
 
 
 @pytest.mark.external
-def test_a_check_says_what_the_command_says(ask: Ask) -> None:
-    """With symmetry, a temporal property, and a refinement."""
+def test_a_check_gives_the_same_result_as_the_command(ask: Ask) -> None:
+    """The spec uses symmetry, a temporal property and a refinement."""
     result = ask("check")
     assert result["good"]
     assert result["said"] == "Every property holds: 288 states in 80 orbits."
@@ -170,7 +170,7 @@ def test_a_check_says_what_the_command_says(ask: Ask) -> None:
 
 
 @pytest.mark.external
-def test_a_run_of_a_broken_variant_can_be_shown(ask: Ask) -> None:
+def test_a_counterexample_of_a_broken_variant_can_be_shown(ask: Ask) -> None:
     spec = "two-phase-commit-decides-early"
     broken = next(one for one in ask("check", spec)["properties"] if one["state"] == "violated")
     view = ask("look", spec, run=broken["run"])
@@ -184,7 +184,7 @@ def test_a_search_from_a_state_answers_at_once(ask: Ask) -> None:
 
 
 @pytest.mark.external
-def test_a_changed_source_is_checked_and_taken_back(ask: Ask) -> None:
+def test_an_edited_source_is_checked_and_can_be_reverted(ask: Ask) -> None:
     source = ask("sources")["files"][0]
     guard = "        if s.decision is not None or not self.may_commit(s):\n"
     assert guard in source["text"]
@@ -233,7 +233,7 @@ def test_a_mistake_in_a_source_is_located(ask: Ask) -> None:
         ("change", "two-phase-commit", {"texts": {"../checker/api.py": ""}}),
     ],
 )
-def test_what_an_address_may_hold_runs_nothing(ask: Ask, question: str, spec: str, data: Any) -> None:
+def test_a_crafted_url_runs_no_code(ask: Ask, question: str, spec: str, data: Any) -> None:
     assert "what" in ask(question, spec, **data)["error"]
 
 
@@ -395,7 +395,7 @@ def test_the_site_has_a_package_from_another_folder_and_a_lazy_import_but_none_o
     assert names == {"demo.py", "demo_far/__init__.py", "demo_far/a.py", "lazy/deep/rule.py"}
 
 
-# -- what cannot be written --
+# -- builds that are refused --
 
 
 @pytest.mark.parametrize(("names", "message"), [(["a", "b"], "same address"), (["."], "nothing to put")])
@@ -417,7 +417,7 @@ def test_without_pyodide_a_message_says_how_to_get_it(tmp_path: Path, monkeypatc
     assert not (tmp_path / "site").exists()
 
 
-def test_another_folder_than_pyodide_is_refused(tmp_path: Path) -> None:
+def test_a_folder_without_the_right_pyodide_is_refused(tmp_path: Path) -> None:
     done = quorate("explore", "--site", tmp_path / "site", "--pyodide", tmp_path)
     assert (done.exit_code, "`pyodide.mjs` is missing" in " ".join(done.output.split())) == (2, True)
     old = copy_of_pyodide(tmp_path / "old", "0.26.1")

@@ -41,7 +41,7 @@ def address(site: Path) -> Iterator[str]:
 
 @pytest.fixture
 def page(chromium: Any, address: str) -> Iterator[Any]:
-    """A page that asks no other machine, and meets no error."""
+    """A page that must not contact another host or raise an error."""
     made = chromium.new_page(viewport={"width": 1280, "height": 720})
     made.set_default_timeout(PATIENCE_MS)
     wrong: list[str] = []

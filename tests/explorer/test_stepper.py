@@ -1,4 +1,4 @@
-"""The steps of a model in a notebook: what its buttons do.  Jupyter is not needed."""
+"""The buttons of the notebook stepper. These tests do not need Jupyter."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def buttons(stepper: Stepper) -> dict[str, object]:
     return {button.description: button for button in stepper.children[2].children}
 
 
-def test_buttons_take_steps_and_take_them_back() -> None:
+def test_buttons_take_steps_and_undo_them() -> None:
     stepper = Stepper(TwoPhaseCommitDecidesEarly(rms=1))
     assert "decision</td><td>None" in stepper.children[1].value
     first = buttons(stepper)
@@ -28,7 +28,7 @@ def test_buttons_take_steps_and_take_them_back() -> None:
     assert buttons(stepper).keys() == first.keys()
 
 
-def test_a_run_can_be_stored_and_shows_what_it_violates() -> None:
+def test_a_trace_can_be_restored_and_shows_the_status_of_its_properties() -> None:
     stepper = Stepper(TwoPhaseCommitDecidesEarly(rms=2))
     for name in (
         "rm1: rm_prepares",

@@ -1,4 +1,4 @@
-"""Runs made of the steps that the page offers, drawn from a seed."""
+"""Seeded random walks over the steps that the explorer's page offers."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ def offered(view: dict[str, Any]) -> Iterator[dict[str, Any]]:
 
 
 def possible(view: dict[str, Any]) -> list[dict[str, Any]]:
-    """Those that can be taken and change something."""
+    """Return the steps that are within the bounds and change the state."""
     return [step for step in offered(view) if not step["bound"] and not step["idle"]]
 
 
 def walk(explorer: Explorer, steps: int, seed: int = 0) -> dict[str, Any]:
-    """The view after some steps, fewer where a run comes to its end."""
+    """Return the view after some random steps. Stop early if no step is possible."""
     random = Random(seed)
     view = explorer.look({})
     for _ in range(steps):
@@ -51,5 +51,5 @@ def walk(explorer: Explorer, steps: int, seed: int = 0) -> dict[str, Any]:
 
 
 def step(view: dict[str, Any], lane: str, label: str) -> Any:
-    """The step of a card whose label has some words."""
+    """Return the first step on a lane's card whose label contains the given text."""
     return next(one["do"] for one in view["steps"]["cards"][lane] if label in one["label"])

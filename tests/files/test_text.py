@@ -1,4 +1,4 @@
-"""The same text in each form in which people save it, and a reason where it is none."""
+"""Text reads the same in every form in which people save it, and other files are rejected with the reason."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ TEXT = '{"value": "größer"}\n{"value": "日本"}\n'
     ],
 )
 def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, content: bytes) -> None:
-    """Encodings, marks, ends of lines, containers."""
+    """The forms differ in encoding, byte order mark, line endings and compression."""
     file = tmp_path / "file"
     file.write_bytes(content)
     assert read_text(file, "some/code", "") == TEXT
@@ -77,8 +77,10 @@ def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, content: bytes)
         (b"ab\x00\x01\xff", "not a text file"),
     ],
 )
-def test_what_is_no_text_is_refused_with_the_reason(tmp_path: Path, content: bytes, words: str) -> None:
-    """The caller's own code and advice go with it, unless the file is only damaged."""
+def test_a_file_that_is_not_text_is_rejected_with_the_reason(
+    tmp_path: Path, content: bytes, words: str
+) -> None:
+    """The error has the caller's code. It also has the caller's advice, unless the file is merely damaged."""
     file = tmp_path / "file"
     file.write_bytes(content)
     with pytest.raises(CallError, match=words) as refused:
@@ -91,8 +93,7 @@ def test_what_is_no_text_is_refused_with_the_reason(tmp_path: Path, content: byt
         assert problem.instead == "Give another one."
 
 
-def test_a_byte_that_is_no_letter_is_pointed_at() -> None:
-    """By line and column of the text before it."""
+def test_an_undecodable_byte_is_reported_with_its_line_and_column() -> None:
     with pytest.raises(Undecodable) as refused:
         decode("ä\nbü".encode() + b"\xff")
     assert (refused.value.line, refused.value.column) == (2, 3)
@@ -100,7 +101,7 @@ def test_a_byte_that_is_no_letter_is_pointed_at() -> None:
 
 @pytest.mark.parametrize("content", [b"a" * 11, gzip.compress(b"a" * 11), zipped(h="a" * 11)])
 def test_a_text_beyond_the_limit_is_refused(tmp_path: Path, content: bytes) -> None:
-    """Counted as it comes out of its container."""
+    """The limit applies to the decompressed size."""
     (tmp_path / "file").write_bytes(content)
     with pytest.raises(CallError, match="more than"):
         read_text(tmp_path / "file", "some/code", "", limit=10)

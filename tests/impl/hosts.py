@@ -1,4 +1,4 @@
-"""A cluster of the store in one process, for tests: real disks and journals, no sockets, timers that fire when a test says so."""
+"""An in-process cluster of the store, with real disks and journals, no sockets, and timers that the test fires."""
 
 from __future__ import annotations
 
@@ -33,10 +33,10 @@ def parts_of(name: str) -> Assembly:
 
 
 class Hosts:
-    """Those nodes of a cluster that run."""
+    """The running nodes of a cluster."""
 
     def __init__(self, folder: Path, max_log: int = 1000, journals: Mapping[str, int] | None = None) -> None:
-        """`journals` has the most bytes of the journals of some nodes."""
+        """`journals` maps node names to the maximum size of their journals in bytes."""
         self.folder = folder
         self.up: dict[str, Host] = {}
         self._max_log = max_log
@@ -44,7 +44,7 @@ class Hosts:
         self._lives: dict[str, asyncio.Task[None]] = {}
 
     async def start(self, *names: str, journal: bool = True) -> None:
-        """Let nodes run on what is in their folders, until they have begun."""
+        """Start nodes from their folders, and wait until each has taken its first step."""
         for name in names:
             parts, folder = parts_of(name), self.folder / name
             parts.service.max_log = self._max_log  # type: ignore[attr-defined]
@@ -68,7 +68,7 @@ class Hosts:
         return send
 
     async def stop(self, *names: str) -> None:
-        """End nodes, as a crash would."""
+        """Stop nodes abruptly, as a crash would."""
         for name in names:
             del self.up[name]
             life = self._lives.pop(name)
@@ -77,7 +77,7 @@ class Hosts:
                 await life
 
     async def until(self, condition: Callable[[], bool]) -> None:
-        """Wait until something is so, but not for ever; a node that has failed says why."""
+        """Wait until the condition holds, with a timeout. If a node has failed, raise its exception."""
         deadline = time.monotonic() + 60
         while not condition():
             assert time.monotonic() < deadline
@@ -87,20 +87,20 @@ class Hosts:
             await asyncio.sleep(0.001)
 
     def state(self, name: str) -> Any:
-        """What a server holds."""
+        """Return a server's Raft state."""
         return self.up[name].node.states[""]
 
     def fires(self, name: str, timer: Timer) -> None:
-        """A timer of a node fires."""
+        """Fire a node's timer."""
         self.up[name].submit(Input("", Timeout(timer)))
 
     async def elect(self, name: str) -> None:
-        """Have a server elected."""
+        """Make a server the leader."""
         self.fires(name, Timer.ELECTION)
         await self.until(lambda: self.state(name).role.value == "leader")
 
     async def put(self, name: str, key: str, value: bytes = b"") -> None:
-        """Ask a leader to write, and wait until all others that run have it as well: any of them can be elected then."""
+        """Write through the leader, and wait until all running nodes have the entry, so that any can be elected."""
         command = encode_command(op.Put(key, value), read_ms=0, clock=0)
         asked = asyncio.create_task(submit_and_wait(self.up[name], "", command))
         while not (await asyncio.wait({asked}, timeout=0.05))[0]:
@@ -111,7 +111,7 @@ class Hosts:
             await asyncio.sleep(0.01)  # without a pause, heartbeats fill the inbox during a slow write
 
     def _have_it_all(self, leader: str) -> bool:
-        """Whether all that run have told the leader that its log is on their disks."""
+        """True if every running follower has acknowledged the leader's whole log."""
         state = self.state(leader)
         return all(
             state.match_index[Server(NODES.index(name) + 1)] == len(state.log)
@@ -120,5 +120,5 @@ class Hosts:
         )
 
     def journals(self) -> list[Path]:
-        """What nodes have written down."""
+        """Return the paths of the nodes' journals."""
         return sorted(self.folder.glob(f"*/{FILE}"))

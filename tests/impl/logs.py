@@ -1,4 +1,4 @@
-"""A store without nodes that applies requests, and those who watch it, for tests."""
+"""The store's state machine and its watchers, without nodes."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from specs.store import operations as op
 
 
 class Log:
-    """A store that applies requests, and those who watch it."""
+    """Applies requests to a state, and notifies the watchers."""
 
     def __init__(self) -> None:
         self.state = machine.State()
@@ -24,13 +24,13 @@ class Log:
         self.watchers.notify()
 
     def watch(self, text: str, revision: int = 0, *, prefix: bool = False) -> Watcher:
-        """Somebody begins to watch."""
+        """Add a watcher."""
         watcher = Watcher(Keys(text, prefix=prefix), revision)
         self.watchers.add(watcher)
         return watcher
 
     def all_for(self, watcher: Watcher) -> list[Change]:
-        """Everything that a watcher lacks."""
+        """Return all changes that a watcher has not received yet."""
         found = self.watchers.take(watcher)
         while watcher.behind:
             found += self.watchers.take(watcher)

@@ -40,14 +40,14 @@ class Commitment:
     delays: dict[Any, tuple[float, float]]
 
     def bank(self, me: Any) -> Parts:
-        """A bank that runs it."""
+        """Build a bank that runs this protocol."""
         service = BankService(
             Ledger(NAMES[me]), self.patience, lambda name: self.command(name, number_of(me))
         )
         return Parts(Node(self.protocol, me), service, Archive(self.protocol, me, CODEC))
 
     def command(self, name: str, at: int) -> Any:
-        """What a client says to have a transaction done."""
+        """Return the request that starts a transaction."""
         return name if self is TWO else tuple(member for member in NAMES if member != RM(at))
 
 
@@ -62,7 +62,7 @@ THREE = Commitment(
 
 
 class Customer:
-    """Learns how a transfer ended."""
+    """Records the outcomes that a bank reports."""
 
     def __init__(self) -> None:
         self.told: list[Any] = []

@@ -158,7 +158,7 @@ class Dated(Customer):
     """A customer whose numbers have dates, in the order of its transfers."""
 
     def command(self, host: Any) -> tuple[str, Any]:
-        """The same number at each try."""
+        """Use the same number for every retry."""
         number, sent = self.left[0]
         name = sent.transaction_name(dated(100 - len(self.left), int(number, 16)))
         service: Any = host.parts.service
@@ -175,7 +175,7 @@ class Forgetful(ServiceSubject):
         return made
 
     def work(self, chance: Random, seconds: float) -> tuple[tuple[int, Any], ...]:
-        """So many transfers that banks forget most of them."""
+        """Generate enough transfers for the banks to forget most of them."""
         return tuple((user, Dated.drawn(chance)) for _ in range(15) for user in range(3))
 
 

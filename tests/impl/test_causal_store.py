@@ -31,7 +31,7 @@ ME, OTHER = Replica(1), Replica(2)
 
 @asynccontextmanager
 async def replica(folder: Path) -> AsyncIterator[tuple[Host, httpx.AsyncClient]]:
-    """One of two replicas, which the other one does not hear; and a client."""
+    """Run one of two replicas, whose messages never reach the other, and yield it with a client."""
     parts = assemble("causal-store", PLACE)
     archive = Archive(parts.node.protocol, parts.node.me, parts.codec)
     disk = SQLiteDisk(folder)

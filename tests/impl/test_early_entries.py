@@ -103,7 +103,7 @@ def test_journals_validate_when_a_leader_loses_an_entry_that_it_has_sent(tmp_pat
         before, write = len(hosts.state("n1").log), disk.write
 
         def write_slowly(changes: Any) -> None:
-            """Only the new entry waits: a write before it would keep the request waiting, which is never sent then."""
+            """Block only the write of the new entry. Blocking an earlier one would keep it from being sent."""
             if len(hosts.state("n1").log) > before:
                 write_ends.wait()
             else:

@@ -107,7 +107,7 @@ def test_the_leader_logs_the_time_when_a_lease_is_due() -> None:
 
 
 class Silent:
-    """A journal that nobody reads."""
+    """A journal that discards everything."""
 
     def starts(self, me: Any, states: Any) -> None:
         """A node starts."""

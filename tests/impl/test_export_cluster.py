@@ -126,7 +126,7 @@ def test_other_services_refuse_export_and_import_with_advice(service: str, tmp_p
 
 
 class Broken:
-    """A client whose nodes stop in the middle of an answer, so many times."""
+    """A fake client whose first few responses break off in the middle."""
 
     def __init__(self, times: int) -> None:
         self.times = times

@@ -45,23 +45,23 @@ def test_other_tasks_run_after_each_chunk() -> None:
 
 
 class Store:
-    """A node that leads.  Its state becomes a later one while it answers."""
+    """A fake leader whose state advances while it answers."""
 
     def __init__(self, *released: str) -> None:
         self.service = SimpleNamespace(released=released, applied=SimpleNamespace(state=machine.State()))
 
     async def execute(self, operation: op.Operation, session: int, serial: int) -> None:
-        """An entry in the log, after which all earlier writes are applied."""
+        """Go through the log, which applies all earlier writes."""
         assert self.service.released
         self.service.applied = SimpleNamespace(state=LARGE)
 
     def read(self, caller: Any) -> None:
-        """A read that other nodes confirm, which earlier versions cannot."""
+        """Do a read that other nodes confirm. Earlier versions do not support this."""
         assert not self.service.released
         caller.answer(LARGE)
 
     def leader(self) -> None:
-        """Nobody else."""
+        """No other node leads."""
 
 
 @pytest.mark.parametrize("released", [(), ("n2",)], ids=["alike", "with an earlier version"])

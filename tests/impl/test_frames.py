@@ -18,26 +18,26 @@ PIECES = MAX_UNSENT // CHUNK_BYTES + 1
 
 
 class Wire:
-    """Keeps what is written: each write is one item."""
+    """A fake stream that records each write as one item."""
 
     def __init__(self) -> None:
         self.sent: list[bytes] = []
         self.transport = self
 
     def get_write_buffer_size(self) -> int:
-        """All has been sent."""
+        """The buffer is always empty."""
         return 0
 
     def write(self, data: Any) -> None:
-        """Keep it."""
+        """Record the data."""
         self.sent.append(bytes(data))
 
     def writelines(self, data: Sequence[Any]) -> None:
-        """Keep all as one."""
+        """Record the parts as one write."""
         self.sent.append(b"".join(map(bytes, data)))
 
     async def drain(self) -> None:
-        """Let others write."""
+        """Yield to other tasks."""
         await asyncio.sleep(0)
 
 

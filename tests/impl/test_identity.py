@@ -16,7 +16,7 @@ LOST = "n2 has lost its data: quorate cluster replace n2"
 
 
 class Machine:
-    """A node with a disk, which keeps what is to be written."""
+    """A node with an in-memory disk."""
 
     def __init__(self, name: str, born: str) -> None:
         self.name = name
@@ -25,12 +25,12 @@ class Machine:
         self.disk |= self.identities.begin(born)
 
     def restart(self) -> None:
-        """Begin with what is on the disk."""
+        """Reload the identities from the disk."""
         records = {key: value for key, value in self.disk.items() if value is not None}
         self.identities = Identities(self.name, "ours", records)
 
     def status(self) -> dict[str, object]:
-        """What it says to operators."""
+        """Return the status that operators see."""
         return self.identities.status(NODES)
 
     def hears(self, other: Machine) -> None:

@@ -71,7 +71,7 @@ def leader_of(hosts: Hosts, *names: str) -> str | None:
 
 
 class Said:
-    """What a node says to a client."""
+    """Records a node's responses to a client."""
 
     def __init__(self) -> None:
         self.all: list[str] = []

@@ -54,12 +54,12 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Security]:
 
 
 class Listener:
-    """Links of one node, with what they heard and logged."""
+    """The links of one node, with the messages that they received and the lines that they logged."""
 
     def __init__(
         self, name: str, peers: dict[str, Address], secure: Security, disk: dict[str, Any] | None = None
     ) -> None:
-        """With a disk, it knows whom it has met."""
+        """With a disk, the node remembers the incarnations of its peers."""
         self.heard: list[tuple[str, str, Any]] = []
         self.lines: list[dict[str, Any]] = []
         self.signs = 0
@@ -83,15 +83,15 @@ class Listener:
         self.halted = True
 
     def has_room(self) -> bool:
-        """Whether another message may come."""
+        """True if the inbox can take another message."""
         return self.free.is_set()
 
     async def wait_for_room(self) -> None:
-        """Wait until another message may come."""
+        """Wait until the inbox can take another message."""
         await self.free.wait()
 
     def deliver(self, sender: str, instance: str, message: Any, length: int) -> None:
-        """Keep a message."""
+        """Record a message."""
         self.heard.append((sender, instance, message))
 
     def note_peer_alive(self) -> None:

@@ -28,7 +28,7 @@ WRITE = REQUESTS.pack(op.Request(op.Put("k", b"long"), 0), op.Request)
 
 
 class Leader:
-    """A host whose node leads, and for which any write of a client takes as long as nobody hears of the node."""
+    """A leader's host, on which a client's write blocks until the other nodes have heard from the leader."""
 
     def __init__(self, folder: Path, packs: Callable[[], None], writes: Callable[[], None]) -> None:
         class SlowArchive(Archive):
@@ -82,7 +82,7 @@ def test_a_leader_stays_in_contact_during_a_long_write(slow: str, tmp_path: Path
             heard.append(leader.heard.wait(60))
 
     def go_on() -> None:
-        """Without waiting."""
+        """Return at once."""
 
     async def lead() -> None:
         nonlocal leader

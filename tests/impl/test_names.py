@@ -36,12 +36,12 @@ ODD = [
 
 
 class Memory:
-    """The store's state machine, without others that would have to agree."""
+    """The store's state machine, without replication."""
 
     state = machine.State()
 
     async def execute(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
-        """Do it at once."""
+        """Apply the operation immediately."""
         request = decode_command(encode_command(operation, 0, 0, session, serial))
         self.state, answer = machine.apply(self.state, request)
         return answer

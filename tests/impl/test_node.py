@@ -21,11 +21,11 @@ PROTOCOL = SnapshotServer(nodes=3)
 
 
 class Over(Exception):
-    """There is nothing more to happen."""
+    """Raised when the test has no more events."""
 
 
 class World:
-    """Hands out turns, and writes down in which order a node writes and gives."""
+    """Feeds batches of events to a node, and records the order of its writes and sends."""
 
     def __init__(self, turns: Iterable[Sequence[Any]]) -> None:
         self.done: list[str] = []

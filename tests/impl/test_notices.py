@@ -10,7 +10,7 @@ from impl.monitoring.metrics import STARTS, Vitals
 
 
 class Told:
-    """A log that remembers what was said."""
+    """A logger that records its lines."""
 
     def __init__(self) -> None:
         self.lines: list[tuple[str, dict[str, Any]]] = []
@@ -19,7 +19,7 @@ class Told:
         self.lines.append((event, details))
 
     def events(self) -> list[str]:
-        """What has happened since the last question."""
+        """Return the events that were logged since the last call."""
         found, self.lines = [event for event, _ in self.lines], []
         return found
 

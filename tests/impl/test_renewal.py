@@ -21,7 +21,7 @@ NODES = ("n1", "n2")
 
 
 class Renewed(Listener):
-    """Links of a node that takes over what is in its folder."""
+    """The links of a node that reloads its certificates from its folder."""
 
     def __init__(self, folder: Path, name: str) -> None:
         peers = {each: node.peers for each, node in settings.read(folder).nodes.items()}
@@ -42,17 +42,17 @@ class Renewed(Listener):
         await self.open()
 
     async def open(self) -> None:
-        """Begin to talk."""
+        """Open the links."""
         self.opened += 1
         await self.links.open(self.here)
 
     async def look(self) -> None:
-        """Look until all that has changed is seen."""
+        """Poll the files until every change has been picked up."""
         for _ in range(3):
             await self.renewal.poll()
 
     def events(self, event: str) -> list[str]:
-        """The lines of the log about something."""
+        """Return the log lines about an event."""
         return [str(line.get("why", "")) for line in self.lines if line["event"] == event]
 
 

@@ -34,7 +34,7 @@ WRITE = REQUESTS.pack(op.Request(op.Put("k", b"v"), 0), op.Request)
 
 
 class Client:
-    """Keeps what it hears."""
+    """Records the responses that it gets."""
 
     def __init__(self) -> None:
         self.heard: list[Any] = []

@@ -53,7 +53,7 @@ def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
 
 
 class Mixed:
-    """A cluster whose nodes run one version or the other."""
+    """A cluster in which each node runs the current or the released version."""
 
     def __init__(self, folder: Path, released: Path) -> None:
         self.folder = folder
@@ -71,11 +71,11 @@ class Mixed:
             local.start(self.folder, self.cluster, names)
 
     def knows(self, name: str) -> bool:
-        """Whether a node has noticed that another one runs the released version."""
+        """True if a node has noticed that another one runs the released version."""
         return "runs an earlier version" in (self.folder / name / local.LOG).read_text()
 
     def stop(self, *names: str) -> None:
-        """Stop nodes in good order."""
+        """Stop nodes cleanly."""
         local.stop(self.folder, names)
 
 

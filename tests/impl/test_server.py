@@ -72,7 +72,7 @@ async def running(stem: Path | None = None) -> AsyncIterator[Callable[..., Await
 
 @asynccontextmanager
 async def connected(stem: Path | None = None) -> AsyncIterator[tuple[Any, Any]]:
-    """A connection to a server, on which nothing was said yet."""
+    """Start a server, and yield a new connection to it."""
     async with running(stem) as connect:
         yield await connect()
 

@@ -25,7 +25,7 @@ from tests.impl.logs import Log
 
 
 class Node(Log):
-    """A node of the store without the others."""
+    """A single node of the store, without replication."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -34,11 +34,11 @@ class Node(Log):
         self.route = Watch(SimpleNamespace(service=service, execute=self.answer, is_current=self.is_current))  # type: ignore[arg-type]
 
     async def answer(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
-        """A list of nothing, with the present revision."""
+        """Return an empty listing with the current revision."""
         return op.Everything(Table(), self.state.revision)
 
     async def is_current(self, beats: int) -> bool:
-        """Whether the test says so."""
+        """Return the flag that the test has set."""
         return self.current
 
     async def watch(self, query: str) -> Any:
@@ -132,7 +132,7 @@ def test_a_watch_from_a_compacted_revision_fails() -> None:
 
 
 class Nodes:
-    """Nodes that answer what a test says, one request after the other."""
+    """Fake nodes that return scripted responses in order."""
 
     node = None
     patience_s = 60.0

@@ -121,7 +121,7 @@ def test_the_number_of_registers_is_limited() -> None:
     """Heartbeats have to carry them all. Existing registers stay writable at the limit."""
 
     class Reached(Exception):
-        """A node was asked."""
+        """Raised when a request reaches the node."""
 
     def submit(_: Any) -> None:
         raise Reached

@@ -9,12 +9,12 @@ from checker.library.constants import instantiate_recorded
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 
 
-def test_recorded_constants_make_the_model_and_assignments_go_before_them() -> None:
+def test_recorded_constants_build_the_model_and_assignments_override_them() -> None:
     assert instantiate_recorded(TwoPhaseCommit, {"rms": 4}) == TwoPhaseCommit(rms=4)
     assert instantiate_recorded(TwoPhaseCommit, {"rms": 4}, ["rms=2"]) == TwoPhaseCommit(rms=2)
 
 
-def test_a_recorded_constant_that_the_model_has_not_is_named() -> None:
+def test_an_unknown_recorded_constant_is_reported() -> None:
     with pytest.raises(
         CallError, match="the trace gives the constant `rm`, which `TwoPhaseCommit` does not have"
     ) as raised:

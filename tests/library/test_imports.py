@@ -1,4 +1,4 @@
-"""A user's folders `specs`, `checker` and `impl` hide nothing of the library, and go on working."""
+"""A user's own `specs`, `checker` and `impl` folders keep working, and do not shadow the library."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ PROJECTS = {
 
 
 def project(folder: Path, name: str) -> str:
-    """Write a project; gives the file of its model."""
+    """Write a project, and return the path of its model file."""
     module, files, more = PROJECTS[name]
     for path, text in {**files, "tests/test_mine.py": TEST.format(more=more, module=module)}.items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
@@ -82,7 +82,7 @@ def project(folder: Path, name: str) -> str:
 
 
 def python(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Python in a folder, which is first on its path, as with `python -m`."""
+    """Run Python in a folder, which comes first on its path, as with `python -m`."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     return subprocess.run(
         [sys.executable, *arguments], cwd=folder, env=environment, capture_output=True, text=True, check=False
@@ -91,23 +91,23 @@ def python(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.parametrize("name", PROJECTS)
 def test_the_command_finds_the_library_and_the_users_own_modules(name: str, tmp_path: Path) -> None:
-    """By the name that no folder of the user's has."""
+    """The command runs as `quorate`, a name that none of the user's folders has."""
     done = python(tmp_path, "-m", "quorate", "check", project(tmp_path, name), "-c", "rms=1", "--brief")
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 @pytest.mark.parametrize("mode", ["prepend", "importlib"])
 @pytest.mark.parametrize("name", PROJECTS)
-def test_pytest_finds_both(name: str, mode: str, tmp_path: Path) -> None:
-    """With the plugin as it is installed: under the name that cannot be hidden."""
+def test_pytest_finds_the_library_and_the_users_modules(name: str, mode: str, tmp_path: Path) -> None:
+    """The plugin is loaded as it is when installed, under a name that cannot be shadowed."""
     project(tmp_path, name)
     plugin = ("-p", "quorate", "-p", "no:cacheprovider", "-p", "no:hypothesispytest")
     done = python(tmp_path, "-m", "pytest", "-q", f"--import-mode={mode}", *plugin)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_one_file_has_one_module(tmp_path: Path) -> None:
-    """Also where a file that is checked by its path is imported by another one by its name."""
+def test_a_file_is_loaded_as_only_one_module(tmp_path: Path) -> None:
+    """This holds even if a file that was loaded by path is imported by name from another file."""
     (tmp_path / "specs").mkdir()
     (tmp_path / "specs" / "base.py").write_text(
         "class Base: ...\nfrom specs import user\nsame = user.Base is Base\n"
@@ -118,8 +118,8 @@ def test_one_file_has_one_module(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-def test_quorate_is_another_name_of_checker(tmp_path: Path) -> None:
-    """With the same functions and classes."""
+def test_quorate_is_an_alias_of_checker(tmp_path: Path) -> None:
+    """Both names give the same functions and classes."""
     code = (
         "import quorate, checker, quorate.lang.model, checker.lang.model\n"
         "assert quorate.check is checker.check\n"
@@ -130,8 +130,8 @@ def test_quorate_is_another_name_of_checker(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-def test_mypy_finds_both(tmp_path: Path) -> None:
-    """With the library as it is installed, and the names that the documentation gives."""
+def test_mypy_finds_the_library_and_the_users_modules(tmp_path: Path) -> None:
+    """The test uses the installed library, and the import names from the documentation."""
     project(tmp_path, "other packages")
     (tmp_path / "typed.py").write_text(
         "from quorate import check\nfrom specs.mine import Mine\nreveal_type(check(Mine(rms=1)))\n"

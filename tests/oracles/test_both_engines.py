@@ -1,9 +1,9 @@
-"""Models against numbers that TLC counted, on both engines.
+"""Both engines match the state counts that TLC gave for equivalent models.
 
-As in test_tla_models.py, each is a TLA+ model with the same variables and actions, most of them from
-the examples that come with TLA+.  TLC counted each of them twice, without and with SYMMETRY over all
-sorts; where it enumerates the disjuncts of a guard or the witnesses of a quantifier in one, so does
-the model here, or the guard was written as `(...) = TRUE` there.
+As in test_tla_models.py, each model has a TLA+ counterpart with the same variables and actions, most of them from
+the TLA+ examples. TLC checked each one twice, without and with SYMMETRY over all sorts. TLC enumerates the
+disjuncts of a guard and the witnesses of a quantifier in a guard. Either the model here does the same, or the TLA+
+guard was written as `(...) = TRUE`.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ BOTH = [
     pytest.param(PaxosCommit(rms=1), (1_461, 8_844, 15), (376, 2_262, 15), id="six kinds of messages"),
 ]
 
-# The same, for one engine: larger ones.
+# Likewise for larger models, which only the native engine checks.
 NATIVE = [
     pytest.param(Safra(), (19_474, 125_367, 25), (19_474, 125_367, 25), id="numbered nodes, constraint"),
     pytest.param(KeyValueStore(), (28_305, 314_965, 17), (3_654, 40_607, 17), id="three sorts"),
@@ -46,7 +46,7 @@ NATIVE = [
 def test_both_engines_count_as_tlc_does(
     model: Model[Any], states: tuple[int, int, int], orbits: tuple[int, int, int], engine: Engine
 ) -> None:
-    """States without symmetry; orbits, and the states that they stand for, with it."""
+    """This compares the states without symmetry, and the orbits and represented states with symmetry."""
     _compare(model, states, orbits, engine)
 
 
@@ -54,7 +54,7 @@ def test_both_engines_count_as_tlc_does(
 def test_the_native_engine_counts_as_tlc_does(
     model: Model[Any], states: tuple[int, int, int], orbits: tuple[int, int, int]
 ) -> None:
-    """Larger models, with two workers."""
+    """These models are larger, and use two workers."""
     _compare(model, states, orbits, "native", workers=2)
 
 

@@ -1,9 +1,9 @@
-"""Models against numbers that TLC counted.
+"""The checker matches the counts that TLC gave for equivalent models.
 
-For each model an equal one was written in TLA+, with the same variables, actions and constraint,
-and TLC counted it with one worker: distinct states, states generated, depth, and where something is
-violated, the states of the shortest behaviour that it printed.  The numbers are data; change one
-only when the model changes, and then by counting the equal TLA+ model again.
+Each model has a TLA+ counterpart with the same variables, actions and constraint, which TLC checked with one
+worker. The recorded numbers are the distinct states, the generated states, the depth and, for a violation, the
+number of states in TLC's shortest counterexample. Change a number only when its model changes, and get the new one
+by running TLC on the counterpart again.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from tests.oracles.models.tickets import Tickets
 from tests.oracles.models.views import Views
 from tests.oracles.models.window import Window
 
-# TLC without deadlock checking, as `-deadlock` has it.
+# TLC's counts without deadlock checking (`-deadlock`).
 COUNTS = [
     pytest.param(Courier(), "nobody_is_buried", 528, 3_233, 16, id="bag"),
     pytest.param(Philosophers(seats=3), "two_eat", 378, 730, 22, id="three philosophers"),
@@ -43,7 +43,7 @@ COUNTS = [
     pytest.param(Corner(limit=3), "below_seven", 12, 30, 4, id="two initial states outside the constraint"),
 ]
 
-# TLC with one thing to check: the states of the behaviour that it printed.
+# The number of states in TLC's counterexample when it checks only this property.
 SHORTEST = [
     pytest.param(Courier(), "deadlock_freedom", 9, id="deadlock with a bag"),
     pytest.param(Courier(places=3, most=2), "deadlock_freedom", 13, id="deadlock with three places"),
@@ -67,15 +67,15 @@ DEADLOCK_FREE = [Tickets(), Shifts(), Gossip(), Views(), ThreeStateRing(), Corne
 def test_the_counts_are_those_of_tlc(
     model: Model[Any], name: str, distinct: int, generated: int, depth: int
 ) -> None:
-    """All three numbers, of the whole state space."""
+    """Distinct states, generated states and depth all match for the whole state space."""
     assert check(model, properties=[name], symmetry=False).states == Counts(distinct, generated, depth)
 
 
 @pytest.mark.parametrize(("model", "name", "distinct", "generated", "depth"), COUNTS)
-def test_orbits_stand_for_the_states_that_tlc_counts(
+def test_orbits_represent_the_states_that_tlc_counts(
     model: Model[Any], name: str, distinct: int, generated: int, depth: int
 ) -> None:
-    """With symmetry over whatever sorts there are: as many states in all, and the same depth."""
+    """With symmetry over all sorts, the total number of states and the depth stay the same."""
     states = check(model, properties=[name]).states
     assert (states.represented or states.distinct, states.depth) == (distinct, depth)
     assert states.generated <= generated
@@ -83,7 +83,7 @@ def test_orbits_stand_for_the_states_that_tlc_counts(
 
 @pytest.mark.parametrize(("model", "name", "states"), SHORTEST)
 def test_counterexamples_are_as_short_as_those_of_tlc(model: Model[Any], name: str, states: int) -> None:
-    """Only this property is looked at; its behaviour has as many states as TLC's."""
+    """Only one property is checked, and its counterexample has as many states as TLC's."""
     found = check(model, properties=[name])[name]
     assert found.verdict.evidence is Evidence.VIOLATED
     assert found.trace is not None
@@ -92,13 +92,13 @@ def test_counterexamples_are_as_short_as_those_of_tlc(model: Model[Any], name: s
 
 @pytest.mark.parametrize("model", DEADLOCK_FREE, ids=lambda model: type(model).__name__)
 def test_where_tlc_finds_no_deadlock_there_is_none(model: Model[Any]) -> None:
-    """A successor outside the constraint is a successor."""
+    """A successor outside the constraint still counts as a successor."""
     assert check(model, properties=["deadlock_freedom"]).holds
 
 
 @pytest.mark.parametrize("model", [Courier(), Shifts(), Gossip(), Views(), ThreeStateRing(), Window()])
 def test_all_properties_hold_without_deadlock_checking(model: Model[Any]) -> None:
-    """What TLC found to hold holds, every `sometimes` is reached, and every action is taken."""
+    """The properties that TLC verified hold, every `sometimes` is reached, and every action is taken."""
     result = check(model, deadlock=False)
     assert result.holds
     assert [action.name for action in result.actions if not action.taken] == []

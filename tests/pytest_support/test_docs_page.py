@@ -1,4 +1,4 @@
-"""The tests that docs/testing.md shows are run as they stand there."""
+"""The tests shown in docs/testing.md run exactly as written."""
 
 from __future__ import annotations
 
@@ -13,14 +13,13 @@ PAGE = Path(__file__).resolve().parents[2] / "docs" / "testing.md"
 
 
 def test_the_tests_of_the_page_pass(pytester: pytest.Pytester) -> None:
-    """All four kinds, in one file."""
     (example,) = re.findall(r"^```python\n(# file: .*?)^```$", PAGE.read_text(), re.MULTILINE | re.DOTALL)
     pytester.makepyfile(test_commit=example)
     pytester.runpytest_inprocess("-p", "no:cacheprovider").assert_outcomes(passed=7)
 
 
 def test_the_plugin_can_be_switched_off(pytester: pytest.Pytester) -> None:
-    """By the name that the page gives."""
+    """The test uses the plugin name that the page gives."""
     pytester.makepyfile(
         """
     from checker import check

@@ -1,4 +1,4 @@
-"""A spec as a Hypothesis state machine: it finds what is violated and shows the action calls."""
+"""A spec runs as a Hypothesis state machine, which finds violations and prints the action calls."""
 
 from __future__ import annotations
 
@@ -160,7 +160,7 @@ THOROUGH = settings(
 
 
 def message_of(model: Model[Any], **options: Any) -> str:
-    """What a failing run of a model's machine says: the error, and the calls that Hypothesis prints."""
+    """Return the error of a failing run of a model's state machine, and the calls that Hypothesis prints."""
     with pytest.raises(AssertionError) as raised:
         run_state_machine_as_test(state_machine(model, **options), settings=THOROUGH)
     return "\n".join([str(raised.value), *getattr(raised.value, "__notes__", [])])
@@ -168,7 +168,7 @@ def message_of(model: Model[Any], **options: Any) -> str:
 
 @pytest.mark.parametrize("model", [Clock(), Counter(), Graph(edges=((0, 1), (1, 0), (0, 2)))])
 def test_models_that_hold_pass(model: Model[Any]) -> None:
-    """No violation is found where there is none, with bounds, final states and many starts."""
+    """There are no false alarms with bounds, final states or several initial states."""
     run_state_machine_as_test(state_machine(model), settings=QUICK)
 
 
@@ -179,13 +179,13 @@ def test_parameters_need_no_alphabetical_order(model: Model[Any]) -> None:
     run_state_machine_as_test(state_machine(model), settings=few)
 
 
-def test_a_witness_is_drawn_as_a_whole() -> None:
-    """Only combinations that are enabled are taken, and printed in the order of the spec."""
+def test_the_arguments_of_an_action_are_drawn_together() -> None:
+    """Only enabled combinations are drawn, and they are printed in the spec's order."""
     assert "state.go(z=3, a=1)" in message_of(TiedBelow())
 
 
 def test_arguments_are_printed_as_a_reader_would_write_them() -> None:
-    """Members of an Enum by their names, also in a Map and in the initial state."""
+    """Enum members are printed by name, including in a Map and in the initial state."""
     message = message_of(Paints())
     assert "state.start(Painted({RED: RED, BLUE: RED}))" in message
     assert "state.paints(why=RED, hues={RED: BLUE, BLUE: BLUE})" in message
@@ -205,7 +205,7 @@ def test_a_violation_shows_the_property_and_the_action_calls() -> None:
 
 
 def test_a_violation_shrinks_to_the_shortest_behaviour() -> None:
-    """One step is enough, and its two witnesses are those that violate."""
+    """One step is enough, with the two arguments that cause the violation."""
     message = message_of(Moves())
     assert message.splitlines()[:4] == [
         "`not_three` of Moves is violated: b never gets to 3 while a is 2.",
@@ -230,8 +230,8 @@ def test_actions_named_like_methods_of_the_machine_keep_working() -> None:
     assert "action_current" in vars(machine)
 
 
-def test_a_deadlock_is_found_and_a_final_state_is_none() -> None:
-    """A state without successors is a deadlock, unless it is final or deadlocks do not matter."""
+def test_a_deadlock_is_found_but_a_final_state_is_not_one() -> None:
+    """A state without successors is a deadlock, unless it is final or deadlock checking is off."""
     stuck = Graph(edges=((0, 1),), ends=frozenset())
     message = message_of(stuck)
     assert message.startswith("`deadlock_freedom` of Graph is violated")
@@ -240,25 +240,25 @@ def test_a_deadlock_is_found_and_a_final_state_is_none() -> None:
 
 
 def test_the_boundary_ends_a_behaviour_after_its_state_was_checked() -> None:
-    """A state outside the boundary is checked, not left, and no deadlock."""
+    """A state outside the boundary is checked but not expanded, and is not a deadlock."""
     walled = Graph(edges=((0, 1), (1, 2)), walls=frozenset({1}), ends=frozenset())
     run_state_machine_as_test(state_machine(walled, deadlock=False), settings=QUICK)
 
 
 def test_only_the_named_properties_are_checked() -> None:
-    """A violated property that was not selected fails nothing."""
+    """A violation of a property that was not selected is ignored."""
     run_state_machine_as_test(state_machine(Moves(), ["b_never_falls"]), settings=QUICK)
 
 
-def test_a_wrong_type_is_a_mistake_in_the_spec() -> None:
-    """A value of the wrong type is a located error, as in a check."""
+def test_a_wrong_type_is_a_spec_error() -> None:
+    """The error has a source location, as it does in a check."""
     with pytest.raises(SpecError) as raised:
         run_state_machine_as_test(state_machine(WrongType()), settings=QUICK)
     assert raised.value.problem.code == "state/wrong-type"
 
 
-def test_an_unknown_property_is_a_mistake_in_the_call() -> None:
-    """The nearest name is offered before anything runs."""
+def test_an_unknown_property_is_a_call_error() -> None:
+    """The error suggests the closest name, before anything runs."""
     with pytest.raises(CallError) as raised:
         state_machine(TwoPhaseCommit(), ["consistancy"])
     assert "did you mean" in str(raised.value).lower()

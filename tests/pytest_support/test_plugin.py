@@ -21,13 +21,13 @@ BROKEN = """
 
 
 def run(pytester: pytest.Pytester, text: str, *options: str) -> pytest.RunResult:
-    """A run of pytest over one test file."""
+    """Run pytest on one test file."""
     pytester.makepyfile(text)
     return pytester.runpytest_inprocess("-p", "no:cacheprovider", *options)
 
 
 def test_a_failing_check_shows_the_counterexample(pytester: pytest.Pytester) -> None:
-    """The violated property, the actions of the trace and the witnesses are in the failure."""
+    """The failure shows the violated property, and the actions of the trace with their arguments."""
     result = run(pytester, BROKEN)
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*quorate: two-phase-commit-unilateral-abort*", "*consistency*"])
@@ -50,7 +50,7 @@ def test_the_counterexample_survives_xdist(pytester: pytest.Pytester, workers: s
 
 
 def test_results_of_other_tests_are_not_shown(pytester: pytest.Pytester) -> None:
-    """Each test starts with nothing: a violation that was expected before is not this test's."""
+    """A violation that an earlier test expected is not attributed to this one."""
     result = run(
         pytester,
         BROKEN
@@ -69,7 +69,7 @@ def test_results_of_other_tests_are_not_shown(pytester: pytest.Pytester) -> None
 
 
 def test_results_that_hold_are_not_shown(pytester: pytest.Pytester) -> None:
-    """A failure beside a check that holds is left as it is."""
+    """An unrelated failure after a passing check gets no report."""
     result = run(
         pytester,
         BROKEN
@@ -124,8 +124,8 @@ DOUBTFUL = """
 """
 
 
-def test_the_warnings_of_what_holds_are_shown(pytester: pytest.Pytester) -> None:
-    """In a short report, and in full sentences."""
+def test_the_warnings_of_a_passing_check_are_shown(pytester: pytest.Pytester) -> None:
+    """The report is short, and uses full sentences."""
     text = run(pytester, DOUBTFUL).stdout.str()
     assert "quorate: lamp" in text
     assert "warning: never taken: `breaks`. Their effects have not been checked." in text
@@ -133,7 +133,7 @@ def test_the_warnings_of_what_holds_are_shown(pytester: pytest.Pytester) -> None
 
 
 def test_other_errors_are_left_alone(pytester: pytest.Pytester) -> None:
-    """Only a failed assertion gets a report: another exception says for itself what it is."""
+    """Only a failed assertion gets a report, since other exceptions explain themselves."""
     result = run(
         pytester,
         BROKEN
@@ -150,7 +150,7 @@ def test_other_errors_are_left_alone(pytester: pytest.Pytester) -> None:
 
 
 def test_a_check_in_a_fixture_counts(pytester: pytest.Pytester) -> None:
-    """What a fixture checked for the test belongs to the test."""
+    """A check that a fixture runs is attributed to the test."""
     result = run(
         pytester,
         """

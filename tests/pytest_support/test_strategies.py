@@ -1,4 +1,4 @@
-"""The strategies draw values of their types, all kinds of them, and shrink to the smallest."""
+"""The Hypothesis strategies draw valid values for every finite type, and shrink to the smallest."""
 
 from __future__ import annotations
 
@@ -122,21 +122,20 @@ def kinds() -> st.SearchStrategy[Any]:
     return st.recursive(leaves, build, max_leaves=3)
 
 
-def test_every_kind_of_type_has_a_row() -> None:
-    """A new member of FiniteType needs a strategy before this passes."""
+def test_every_finite_type_has_a_strategy() -> None:
+    """A new member of FiniteType fails this test until it has one."""
     assert set(get_args(FiniteType)) == set(ROWS)
 
 
 @given(values(MODEL, State))
 def test_drawn_states_belong_to_their_type(state: State) -> None:
-    """Every drawn value is a value of the type it was drawn for."""
     assert TYPES.resolve(State, None).fault(state) is None  # type: ignore[arg-type]
 
 
 @given(st.data(), kinds())
 @settings(max_examples=200)
 def test_drawn_values_belong_to_any_type(data: st.DataObject, kind: Any) -> None:
-    """Whatever type is built, what is drawn for it belongs to it; an empty type draws nothing."""
+    """This holds for randomly built types. An empty type has an empty strategy."""
     if kind.count() == 0:
         assert strategy(kind).is_empty
     else:
@@ -161,7 +160,7 @@ def test_drawn_values_belong_to_any_type(data: st.DataObject, kind: Any) -> None
     ],
 )
 def test_every_value_can_be_drawn(annotation: Any) -> None:
-    """No value of a small type is out of a strategy's reach."""
+    """A strategy can reach every value of a small type."""
     kind = TYPES.resolve(annotation, None)  # type: ignore[arg-type]
     for member in kind.members():
         assert find(strategy(kind), lambda value, wanted=member: value == wanted) == member
@@ -186,34 +185,34 @@ def test_values_shrink_to_the_smallest() -> None:
 
 
 @pytest.mark.parametrize("given_model", [MODEL, declare(MODEL), TYPES])
-def test_values_takes_whatever_knows_the_constants(given_model: Any) -> None:
-    """A model, its declaration or its resolver: each knows the bounds."""
+def test_values_accepts_a_model_a_declaration_or_a_resolver(given_model: Any) -> None:
+    """Each of them knows the bounds."""
     most = find(values(given_model, Annotated[int, Between(0, "most")]), lambda n: n >= 2)
     assert most == 2
 
 
-def test_values_of_something_else_is_a_mistake_in_the_call() -> None:
-    """The class of a model is not a model."""
+def test_values_of_a_model_class_is_a_call_error() -> None:
+    """`values` needs an instance."""
     with pytest.raises(CallError) as raised:
         values(Everything, State)  # type: ignore[arg-type]
     assert raised.value.problem.code == "call/not-a-model"
 
 
-def test_values_of_an_infinite_type_is_a_mistake_in_the_spec() -> None:
-    """An integer without bounds is refused as in a spec."""
+def test_values_of_an_infinite_type_is_a_spec_error() -> None:
+    """An unbounded integer is rejected, as it is in a spec."""
     with pytest.raises(SpecError) as raised:
         values(MODEL, int)
     assert raised.value.problem.code == "type/unbounded-int"
 
 
-def test_a_set_over_a_universe_beyond_measure_can_be_drawn() -> None:
-    """How many subsets there are need not be a number that a machine can work with."""
+def test_a_set_over_a_huge_universe_can_be_drawn() -> None:
+    """The number of subsets may be too large to compute."""
     inner = SetType(TupleType((IntType(0, 255), IntType(0, 255))))
     drawn: frozenset[Any] = find(strategy(SetType(inner)), bool)
     assert drawn == frozenset({frozenset()})
 
 
 def test_a_type_without_values_has_nothing_to_draw() -> None:
-    """As the ballots of a model that allows none."""
+    """An example is the ballot type of a model that allows no ballots."""
     assert strategy(IntType(2, 1)).is_empty
     assert not strategy(IntType(1, 1)).is_empty

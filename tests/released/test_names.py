@@ -1,4 +1,4 @@
-"""What programs for released versions call: names, arguments, options and import paths are there, and mean the same."""
+"""The names, arguments, options and import paths of released versions still exist, with the same meaning."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ OPTIONS: dict[str, list[str]] = json.loads((HERE / "options.json").read_text())
 
 
 def lacks(found: Any, said: list[str]) -> list[str]:
-    """What a function, class or Enum no longer takes or has; arguments end in `=` where they have a default."""
+    """Return the arguments or members that a function, class or Enum has lost. A trailing `=` marks a default."""
     if said and all(name.isupper() for name in said):  # members of an Enum
         return [name for name in said if not hasattr(found, name)]
     now = inspect.signature(found).parameters
@@ -47,8 +47,8 @@ def lacks(found: Any, said: list[str]) -> list[str]:
 
 
 @pytest.mark.parametrize("module", NAMES)
-def test_every_name_takes_what_it_took(module: str) -> None:
-    """Arguments may be added, with defaults, after those that there were."""
+def test_every_name_keeps_its_signature(module: str) -> None:
+    """New arguments may be added after the existing ones, with defaults."""
     there = import_module(module)
     assert [name for name in NAMES[module] if not hasattr(there, name)] == []
     wrong = {
@@ -65,8 +65,8 @@ def test_a_public_class_keeps_its_members(path: str) -> None:
 
 
 @pytest.mark.parametrize("command", OPTIONS)
-def test_every_command_takes_its_options(command: str) -> None:
-    """Of each command and its subcommands."""
+def test_every_command_keeps_its_options(command: str) -> None:
+    """This includes subcommands."""
     found: click.Command = group
     for word in command.split():
         assert isinstance(found, click.Group)
@@ -77,7 +77,7 @@ def test_every_command_takes_its_options(command: str) -> None:
 
 @pytest.mark.parametrize("old", MOVED)
 def test_a_module_that_has_moved_is_found_by_its_old_name(old: str) -> None:
-    """And is the same module, so that its classes exist once."""
+    """Both names give the same module object, so its classes are not duplicated."""
     assert import_module(old) is import_module(MOVED[old])
     assert import_module(old).__spec__.name == MOVED[old]
 
@@ -88,10 +88,10 @@ def test_an_old_path_does_not_replace_a_function_with_its_module(package: str) -
     assert callable(import_module(package).judge)
 
 
-def test_a_folder_that_an_update_has_emptied_is_no_module(
+def test_a_folder_left_empty_by_an_update_does_not_hide_a_moved_module(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Git leaves folders with `__pycache__` behind, and the old names lead on all the same."""
+    """Git leaves folders that contain only `__pycache__` behind."""
     (tmp_path / "checker" / "why" / "__pycache__").mkdir(parents=True)
     monkeypatch.setattr(imports, "ROOT", str(tmp_path))
     found = imports.LibraryFinder().find_spec("checker.why")
@@ -100,23 +100,23 @@ def test_a_folder_that_an_update_has_emptied_is_no_module(
     assert found.loader.create_module(found) is import_module("checker.engine.why")
 
 
-def test_the_library_was_one_file() -> None:
-    """Its functions are where they were."""
+def test_checker_library_still_exports_its_functions() -> None:
+    """The package used to be a single module."""
     from checker.library import find
     from checker.library.discovery import find as today
 
     assert find is today
 
 
-def test_a_function_of_that_file_can_be_what_a_program_imports_first() -> None:
-    """Nothing of Quorate is loaded then."""
+def test_a_function_of_checker_library_can_be_the_first_import() -> None:
+    """No other part of Quorate is loaded at that point."""
     code = "from checker.library import find; print(find.__module__)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, cwd=HERE.parents[1])
     assert (done.stdout, done.stderr) == ("checker.library.discovery\n", "")
 
 
-def test_a_program_of_a_user_says_what_it_said() -> None:
-    """The program calls what the documentation named; this is what the released version made it print."""
+def test_a_users_program_prints_what_it_did_with_the_released_version() -> None:
+    """The program uses the API that the released version documented."""
     done = subprocess.run([sys.executable, HERE / "program.py"], capture_output=True, text=True, check=False)
     assert done.stderr == ""
     assert done.stdout == (

@@ -1,4 +1,4 @@
-"""What released versions have stored: today's nodes go on with it, and today's commands read it."""
+"""Current nodes and commands can use the data that released versions have stored."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def quorate(*arguments: object) -> tuple[int, str]:
 
 @contextmanager
 def running(name: str, service: str, nodes: list[str], folder: Path) -> Iterator[Path]:
-    """A new cluster whose nodes find the folders of the released version."""
+    """Run a new cluster on the node folders of the released version."""
     make(folder, nodes, service)
     with tarfile.open(HERE / f"{name}.tar.gz") as packed:
         packed.extractall(folder / "n1" if nodes == ["n1"] else folder, filter="data")
@@ -48,7 +48,7 @@ def running(name: str, service: str, nodes: list[str], folder: Path) -> Iterator
 
 
 def has_all_routes(client: Client, service: str) -> None:
-    """Every path and method of the released version, with the answers that it could give."""
+    """Assert that every path, method and response status of the released version still exists."""
     paths: dict[str, Any] = client.persist("GET", "/openapi.json").json()["paths"]
     gone = [
         f"{method} {path}: {sorted(set(answers) - set(paths.get(path, {}).get(method, {}).get('responses', {})))}"
@@ -59,8 +59,8 @@ def has_all_routes(client: Client, service: str) -> None:
     assert gone == []
 
 
-def test_a_store(tmp_path: Path) -> None:
-    """Keys with their revisions, a counter, a lock that is still held, and a session that knows what was done."""
+def test_a_store_keeps_its_data(tmp_path: Path) -> None:
+    """It has keys with their revisions, a counter, a held lock, and a session with a cached answer."""
     with (
         running("store-journal", "store", ["n1"], tmp_path / "c") as folder,
         StoreClient(folder, 60) as store,
@@ -78,8 +78,8 @@ def test_a_store(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("service", ["two-phase-bank", "three-phase-bank"])
-def test_banks(service: str, tmp_path: Path) -> None:
-    """Balances, and the outcome of a transfer, whoever asks again."""
+def test_banks_keep_their_balances_and_outcomes(service: str, tmp_path: Path) -> None:
+    """A repeated transfer gets its original outcome."""
     name = f"bank-{service.removesuffix('-bank')}"
     with running(name, service, ["n1", "n2"], tmp_path / "c") as folder, BankClient(folder, 60) as banks:
         assert banks.balances() == {"n1": {"cash@n1": -100, "ann@n1": 70}, "n2": {"bob@n2": 30}}
@@ -90,8 +90,7 @@ def test_banks(service: str, tmp_path: Path) -> None:
             has_all_routes(banks, service)
 
 
-def test_a_causal_store(tmp_path: Path) -> None:
-    """The last write to each key."""
+def test_a_causal_store_keeps_the_last_write_to_each_key(tmp_path: Path) -> None:
     with (
         running("causal-store", "causal-store", ["n1", "n2"], tmp_path / "c") as folder,
         StoreClient(folder, 60, node="n1") as store,
@@ -112,8 +111,9 @@ def test_a_causal_store(tmp_path: Path) -> None:
         ("causal-store", "causal-replicas"),
     ],
 )
-def test_journals(name: str, spec: str, tmp_path: Path) -> None:
-    """What the nodes did is a behaviour of today's protocol, too."""
+def test_released_journals_validate_against_the_current_protocol(
+    name: str, spec: str, tmp_path: Path
+) -> None:
     with tarfile.open(HERE / f"{name}.tar.gz") as packed:
         packed.extractall(tmp_path, filter="data")
     code, said = quorate("validate", spec, *sorted(tmp_path.rglob("journal.jsonl")))
@@ -121,8 +121,8 @@ def test_journals(name: str, spec: str, tmp_path: Path) -> None:
     assert code == 0
 
 
-def test_a_journal_goes_on_in_a_new_file(tmp_path: Path) -> None:
-    """The node runs another protocol from its next start on, and each part is explained by its own."""
+def test_an_upgraded_node_starts_a_new_journal(tmp_path: Path) -> None:
+    """The upgrade changes the node's protocol, so each journal is validated against its own."""
     folder = tmp_path / "c"
     make(folder, ["n1"], "store")
     with tarfile.open(HERE / "store-journal.tar.gz") as packed:
@@ -141,8 +141,8 @@ def test_a_journal_goes_on_in_a_new_file(tmp_path: Path) -> None:
         assert code == 0
 
 
-def test_an_export() -> None:
-    """It is read, and the same state is written in the same lines, so that the version which wrote them can read both."""
+def test_a_released_export_round_trips() -> None:
+    """The same state is written as the same lines, so the released version can read the new file too."""
     file = HERE / "store-export.jsonl"
     found = read(str(file))
     assert found.state.entries["a"] == Entry(b"", 21)
@@ -152,8 +152,8 @@ def test_an_export() -> None:
 
 
 @pytest.mark.parametrize("file", ["result.json", "trace.json", "trace.itf.json"])
-def test_results_and_traces(file: str) -> None:
-    """A counterexample leads through today's spec to the same violation."""
+def test_released_results_and_traces_replay(file: str) -> None:
+    """Their counterexample reaches the same violation in the current spec."""
     code, said = quorate("replay", "two-phase-commit-unilateral-abort", HERE / file, "-c", "rms=2")
     assert "7 steps replayed" in said
     assert "`consistency` is false in the last state" in said

@@ -1,4 +1,4 @@
-"""What is proved for any size, as the manifest says: whatever chance the solver takes, and by lemmas that are needed."""
+"""The proofs for any size match the manifest, do not depend on the solver's seed, and need their lemmas."""
 
 from __future__ import annotations
 
@@ -39,8 +39,8 @@ def specs(*, derived: bool = False) -> list[Any]:
 
 
 @pytest.mark.parametrize("entry", specs(derived=True))
-def test_a_proof_for_any_size_gives_what_the_manifest_says(entry: dict[str, Any]) -> None:
-    """Every verdict, the constants that have any value, and what they satisfy."""
+def test_a_proof_for_any_size_matches_the_manifest(entry: dict[str, Any]) -> None:
+    """This compares every verdict, the constants that may have any value, and the conditions on them."""
     result = prove(
         find(entry["spec"])(),
         any_size=True,
@@ -59,12 +59,12 @@ def test_a_proof_for_any_size_gives_what_the_manifest_says(entry: dict[str, Any]
     assert bool(result.proof.bounds) == entry.get("bounds_left", False)
 
 
-# -- chance -----------------------------------------------------------------------------------------
+# -- solver seeds -----------------------------------------------------------------------------------
 
 
 @cache
 def prepared(spec: str) -> tuple[Claims, dict[tuple[str, str], frozenset[str]], tuple[str, ...]]:
-    """The claims of a spec, what they follow from at one size, and what is inductive there."""
+    """Return a spec's proof obligations, what each depends on at one size, and the conjuncts that are inductive there."""
     declaration = declare(find(spec)())
     refined = prepare_refinements(declaration, declaration.refinements)
     selected = tuple(one for one in (*declaration.properties, *refined.added) if one.kind != "sometimes")
@@ -78,13 +78,13 @@ def prepared(spec: str) -> tuple[Claims, dict[tuple[str, str], frozenset[str]], 
 
 
 def goals_of(claims: Claims, names: tuple[str, ...]) -> list[str]:
-    """All but lemmas."""
+    """Return the names that are not lemmas."""
     return [one for one in names if one not in claims.predicates or claims.predicates[one].kind != "lemma"]
 
 
 @pytest.mark.parametrize("entry", specs())
 def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
-    """With the efforts of `quorate prove`, which bound the steps of each question."""
+    """The prover uses the effort limits of `quorate prove`, which bound the steps of each solver query."""
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)
     for seed in SEEDS:
@@ -107,7 +107,7 @@ RESTATED = {"voting": {"earlier_ballots_are_blocked"}}
 
 
 @pytest.mark.parametrize("entry", [one for one in specs() if one.id not in MINUTES])
-def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) -> None:
+def test_without_any_one_lemma_a_property_is_not_proved(entry: dict[str, Any]) -> None:
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)
     found = InductionProver(claims, Session(), guesses=guesses).find_inductive_subset(names, goals)
@@ -120,20 +120,20 @@ def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) ->
     assert superfluous == IMPLIED.get(entry["spec"], set())
 
 
-# -- the size of questions ----------------------------------------------------------------------------
+# -- the size of queries ----------------------------------------------------------------------------
 
 CONSTANTS = {
     "consensus": 0,
     "voting": 12,  # the vote, its evidence with a quorum and a ballot, and a quorum that chooses another value
     "paxos": 9,  # a vote, and a report with two ballots that leaves it out
-    "transaction-commit": 3,  # who takes the step, and two that disagree
+    "transaction-commit": 3,  # the node that takes the step, and two that disagree
     "two-phase-commit": 3,
-    "three-phase-commit": 4,  # who comes back, whom it asks, and two witnesses
+    "three-phase-commit": 4,  # the site that recovers, the one that it asks, and two witnesses
     "paxos-commit": 8,  # a vote, and two majorities in their ballots
     "majority-vote": 3,
     "quorum-register": 3,
     "mutex": 3,
-    "optimistic-lock": 5,  # who reads what, and two that come before each other because of an item
+    "optimistic-lock": 5,  # a reader and its item, and two transactions that an item orders
     "pessimistic-lock": 3,
     "abstract-zab": 13,
     "abstract-register": 11,
@@ -148,7 +148,7 @@ A few names without use make a solver try them in every formula, and turn a frac
 
 
 def constants(claims: Claims, name: str, action: str) -> int:
-    """The most constants in a question about a conjunct and an action."""
+    """Return the largest number of constants in a query about a conjunct and an action."""
     asked = claims.initially(name) if action == INITIAL else claims.preserved(name, action)
     most = 0
     for claim in (case for whole in asked for case in whole.split()):
@@ -159,7 +159,7 @@ def constants(claims: Claims, name: str, action: str) -> int:
 
 
 @pytest.mark.parametrize("entry", specs())
-def test_questions_name_nothing_without_use(entry: dict[str, Any]) -> None:
+def test_queries_contain_no_unused_constants(entry: dict[str, Any]) -> None:
     declaration = declare(find(entry["spec"])())
     refined = prepare_refinements(declaration, ())
     request = ProofRequest(

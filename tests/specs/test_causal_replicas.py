@@ -1,4 +1,4 @@
-"""Replicas of a causally consistent store: what one does, as plain functions, and three that run for long."""
+"""Replicas of a causally consistent store: their handlers as plain functions, and a long run of three."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def installed(me: Replica) -> Local:
 
 
 def write(me: Replica, local: Local, key: Key, value: Value | None) -> tuple[Local, Update]:
-    """A replica after a client has written, and what it has sent to each of the others."""
+    """Return a replica's state after a client's write, and the update that it sends to the others."""
     step = MODEL.request(me, local, Write(key, value))
     assert step is not None
     after, (reply, *sends) = step
@@ -58,8 +58,8 @@ def read(me: Replica, local: Local, key: Key) -> Value | None:
     return reply.value.value
 
 
-def test_an_effect_waits_for_its_cause_and_then_both_are_there() -> None:
-    """Whatever came before is applied in the same step, however long the chain is."""
+def test_an_update_is_buffered_until_its_dependencies_arrive() -> None:
+    """The whole chain of buffered updates is then applied in one step."""
     _, question = write(A, installed(A), X, V)
     b, answer = write(B, given(B, installed(B), (A, question)), Y, V)
     b, more = write(B, b, Y, None)
@@ -71,16 +71,16 @@ def test_an_effect_waits_for_its_cause_and_then_both_are_there() -> None:
     assert there.known[C] == b.known[B] == Map({A: 1, B: 2, C: 0})
 
 
-def test_of_two_concurrent_writes_the_same_one_stays_everywhere() -> None:
-    """As many writes came before each, so the higher rank decides."""
+def test_all_replicas_keep_the_same_one_of_two_concurrent_writes() -> None:
+    """Both have the same number of predecessors, so the higher rank wins."""
     a, one = write(A, installed(A), X, V)
     b, other = write(B, installed(B), X, None)
     found = [given(A, a, (B, other)), given(B, b, (A, one)), given(C, installed(C), (B, other), (A, one))]
     assert [local.copies[X] for local in found] == [other] * 3
 
 
-def test_what_was_missed_comes_in_pieces_from_whoever_has_it() -> None:
-    """So many writes of each replica at a time, as long as the other one asks."""
+def test_missed_updates_come_in_batches_from_any_replica_that_has_them() -> None:
+    """Each progress message gets a limited number of writes per origin."""
     a = installed(A)
     updates = []
     for _ in range(5):
@@ -94,8 +94,8 @@ def test_what_was_missed_comes_in_pieces_from_whoever_has_it() -> None:
     assert rounds == 3
 
 
-def test_what_all_have_is_forgotten_and_a_deleted_key_leaves_nothing() -> None:
-    """But not before everybody has said so."""
+def test_updates_and_tombstones_are_dropped_once_all_replicas_have_them() -> None:
+    """They stay until every replica has acknowledged them."""
     a, update = write(A, installed(A), X, None)
     b = given(B, installed(B), (A, update))
     told = (B, Progress(b.known[B]))
@@ -105,8 +105,8 @@ def test_what_all_have_is_forgotten_and_a_deleted_key_leaves_nothing() -> None:
     assert everybody.copies[X] is None
 
 
-def test_a_deletion_is_kept_while_an_older_write_may_be_under_way() -> None:
-    """The other replica had written before it knew of the deletion, and that has not arrived."""
+def test_a_tombstone_is_kept_while_an_older_write_may_be_in_flight() -> None:
+    """The other replica wrote before it saw the deletion, and that write has not arrived yet."""
     model = CausalReplica(replicas=2, writes=9)
     step = model.request(A, evolve(model.boot(A), rank=1), Write(X, None))
     assert step is not None
@@ -137,8 +137,8 @@ class Running(CausalReplica):
         return Local(rank=RANKS[me], copies=growing, log=growing, known=known)
 
 
-def test_with_tables_that_grow_it_runs_for_long_and_keeps_only_what_is_needed() -> None:
-    """Half of all messages are lost for a while; then all agree, logs are empty, and deleted keys are gone."""
+def test_a_long_run_converges_and_keeps_only_live_data() -> None:
+    """Half of the messages are lost at first. In the end the replicas agree, with no log entries or tombstones."""
     random, model = Random(1), Running(replicas=3, writes=10**18, batch=5)
     nodes = {me: model.boot(me) for me in RANKS}
     under_way: list[tuple[Replica, Send[Replica, Message]]] = []

@@ -1,4 +1,4 @@
-"""Counters: examples of the papers as plain functions, what each rests on, and the judge of linearizability."""
+"""Counters: examples from the papers, the assumptions of each property, and the linearizability monitor."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from specs.counters.versioned_counter import Versioned, VersionedCounter
 X, Y, Z = Replica(1), Replica(2), Replica(3)
 
 
-def test_what_is_newer_is_kept_and_a_conflict_is_merged_by_the_next_increment() -> None:
-    """Figure 3 of the Dynamo paper: x writes twice, then y and z once each without knowing, and x again."""
+def test_a_newer_version_wins_and_the_next_increment_merges_a_conflict() -> None:
+    """Figure 3 of the Dynamo paper: x writes twice, y and z write concurrently, and x writes again."""
     model = VersionedCounter(replicas=3)
 
     def written(before: frozenset[Versioned], by: Replica) -> frozenset[Versioned]:
@@ -36,8 +36,8 @@ def test_what_is_newer_is_kept_and_a_conflict_is_merged_by_the_next_increment() 
     assert written(d3 | d4, X) == frozenset({Versioned(5, Map({X: 3, Y: 1, Z: 1}))})
 
 
-def test_a_decrement_survives_what_others_have_not_heard() -> None:
-    """x goes up, y hears of it, x goes down, and what y still holds comes back to x."""
+def test_a_decrement_survives_a_merge_with_an_older_state() -> None:
+    """x increments, y copies that state, x decrements, and y's stale copy is merged back into x."""
     for model, value in ((PlusMinusCounter(), 0), (PlusMinusCounterOneVector(), 1)):
         up = model.incremented(model.zero(), X)
         down = model.decremented(up, X)
@@ -62,8 +62,10 @@ def test_a_decrement_survives_what_others_have_not_heard() -> None:
     ],
     ids=["cas", "tagged", "grow-only"],
 )
-def test_what_each_property_rests_on(model: Model[Any], rests_on: dict[str, set[str]]) -> None:
-    """Without an assumption, these properties fail and no others."""
+def test_each_property_depends_on_the_expected_assumptions(
+    model: Model[Any], rests_on: dict[str, set[str]]
+) -> None:
+    """Dropping an assumption violates exactly the listed properties."""
     assert {
         row.name: {cell.property for cell in row.cells if cell.verdict.evidence is Evidence.VIOLATED}
         for row in audit(model).rows
@@ -87,7 +89,7 @@ Event = tuple[Client, int | None]
 
 
 def histories(so_far: tuple[Event, ...] = ()) -> Iterator[tuple[Event, ...]]:
-    """All calls and returns of clients that increment once each, whatever they are told."""
+    """Yield every history of clients that increment once each, with every possible result."""
     yield so_far
     for c in CLIENTS:
         if (c, None) not in so_far:
@@ -98,7 +100,7 @@ def histories(so_far: tuple[Event, ...] = ()) -> Iterator[tuple[Event, ...]]:
 
 
 def is_accepted(history: tuple[Event, ...]) -> bool:
-    """Whether the judge has a way left."""
+    """True if the monitor still has a possible linearization at the end of the history."""
     ways, waiting = Judge().nothing_called(CLIENTS, 0), frozenset[Client]()
     for c, result in history:
         if result is None:
@@ -110,7 +112,7 @@ def is_accepted(history: tuple[Event, ...]) -> bool:
 
 
 def is_linearizable(history: tuple[Event, ...]) -> bool:
-    """By the definition: some order explains all results, and has what was over before what was called later."""
+    """Apply the definition: some order explains all results and respects real-time order."""
     results = {c: result for c, result in history if result is not None}
     called = [c for c, result in history if result is None]
     before = {
@@ -125,8 +127,8 @@ def is_linearizable(history: tuple[Event, ...]) -> bool:
     )
 
 
-def test_the_judge_accepts_what_the_definition_does() -> None:
-    """All histories of three clients."""
+def test_the_monitor_agrees_with_the_definition_of_linearizability() -> None:
+    """The test covers all histories of three clients."""
     judged = {history: is_accepted(history) for history in histories()}
     assert judged == {history: is_linearizable(history) for history in judged}
     assert {True, False} == set(judged.values())

@@ -1,4 +1,4 @@
-"""Protocols that extend others: they hold what these promise, on every engine, and no type checker objects."""
+"""Protocols that extend others keep the inherited properties on every engine, and pass strict type checking."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ class RaftOfItsVoters(RaftCompacts):
         return server.votes
 
 
-def test_a_majority_may_depend_on_what_a_server_holds() -> None:
-    """Here it is enough to vote for oneself, and two do."""
+def test_a_majority_may_depend_on_the_state_of_a_server() -> None:
+    """In this variant a server's own vote is enough, so two servers become leader."""
     found = check(RaftOfItsVoters(), properties=["election_safety"], engine="python")
     assert found["election_safety"].holds is False
 
 
 def test_a_strict_type_checker_accepts_extensions() -> None:
-    """Also two of them on one server, without a single exception for it."""
+    """This includes two extensions of one server, without any `type: ignore`."""
     files = [str(file) for file in sorted((Path(__file__).parent / "extensions").glob("*.py"))]
     output, trouble, status = api.run(
         ["--strict", "--explicit-package-bases", "--config-file", str(ROOT / "pyproject.toml"), *files]
@@ -44,8 +44,8 @@ def test_a_strict_type_checker_accepts_extensions() -> None:
     assert "type: ignore" not in "".join(Path(file).read_text() for file in files)
 
 
-def test_an_extension_keeps_the_promises_of_raft() -> None:
-    """Its own are added to those that it inherits."""
+def test_an_extension_keeps_the_properties_of_raft() -> None:
+    """Its own properties are added to the inherited ones."""
     found = check(RaftCompacts(max_term=1), engine="native")
     promised = {one.name for one in declare(Raft()).properties if one.kind != "sometimes"}
     assert promised | {"snapshots_contain_only_committed_entries"} <= {
@@ -55,12 +55,12 @@ def test_an_extension_keeps_the_promises_of_raft() -> None:
 
 
 def test_a_mistake_in_an_extension_is_found() -> None:
-    """A snapshot of what is not committed."""
+    """The broken variant takes a snapshot of uncommitted entries."""
     assert check(RaftCompactsTooMuch())["snapshots_contain_only_committed_entries"].holds is False
 
 
 def test_the_engines_agree_on_two_extensions_of_one_server() -> None:
-    """As many states and steps."""
+    """They count the same numbers of states and steps."""
     python, native = (
         check(RaftWithBoth(max_term=1), engine=engine).states for engine in ("python", "native")
     )
@@ -69,7 +69,7 @@ def test_the_engines_agree_on_two_extensions_of_one_server() -> None:
 
 @pytest.mark.parametrize("model", [RaftCompacts(nodes=2), RaftCompacts(nodes=2, crashes=1), RaftWithBoth()])
 def test_cpython_and_the_compiler_agree_in_every_state(model: Raft) -> None:
-    """All transitions with their arguments, and all predicates, also those that are inherited."""
+    """The test compares all transitions with their arguments, and all predicates, including inherited ones."""
     declaration = declare(model)
     system = InterpretedSystem(compile_model(declaration))
     states = [*reachable(declaration, 12), *sampled(declaration, 12)]

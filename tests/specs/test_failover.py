@@ -1,4 +1,4 @@
-"""Failover: what rests on clocks and what does not, and a failover step by step."""
+"""Failover: which properties depend on clocks, and one failover step by step."""
 
 from __future__ import annotations
 
@@ -24,13 +24,13 @@ W1, W2 = Write(1), Write(2)
 
 
 def then(state: State | None) -> State:
-    """The state after a step that was possible."""
+    """Assert that the step was enabled, and return its state."""
     assert state is not None
     return state
 
 
 def test_an_acknowledged_write_survives_its_primary_and_the_old_primary_is_fenced() -> None:
-    """One is the primary, has a write acknowledged and falls silent; Two takes over, and Three obeys Two alone."""
+    """ONE gets a write acknowledged and falls silent. TWO takes over, and THREE then accepts only TWO's writes."""
     s = then(MODEL.primary_takes_over(MODEL.begins(ONE), ONE, 1))
     s = then(MODEL.client_writes(s, ONE, W1))
     s = then(MODEL.backup_stores(s, TWO, Append(1, (W1,))))
@@ -54,8 +54,8 @@ def test_an_acknowledged_write_survives_its_primary_and_the_old_primary_is_fence
     assert MODEL.backup_stores(s, THREE, Append(1, (W1, W2))) is None
 
 
-def test_who_obeys_another_primary_acknowledges_nothing() -> None:
-    """Without a fence Two goes back to an old epoch, and by then it cannot take itself for the primary."""
+def test_a_primary_that_follows_another_acknowledges_nothing() -> None:
+    """Without fencing, TWO goes back to an old epoch, and must then stop acting as the primary."""
     model = FailoverWithoutFencing()
     s = then(model.primary_takes_over(model.begins(ONE), ONE, 1))
     s = then(model.time_passes(then(model.time_passes(then(model.replica_falls_silent(s, ONE))))))
@@ -78,21 +78,21 @@ class TakesAWriteAgain(Failover):
         return self.sending(s, r, Local(local.epoch, (*local.log, w)))
 
 
-def test_a_client_that_tries_again_has_its_write_once() -> None:
-    """It is the primary that looks."""
+def test_a_retried_write_is_applied_once() -> None:
+    """The primary detects the duplicate."""
     asked = ["no_duplicate_writes"]
     assert check(Failover(replicas=1, failures=0), engine="python", properties=asked).exit_code == 0
     assert check(TakesAWriteAgain(replicas=1, failures=0), engine="python", properties=asked).exit_code == 1
 
 
-def test_a_trace_shows_what_a_read_was_answered() -> None:
-    """At the replica that has answered."""
+def test_a_trace_shows_the_result_of_a_read() -> None:
+    """The result appears in the lane of the replica that answered."""
     s = MODEL.begins(ONE)
     assert MODEL.lane_event("client_reads", {"r": ONE}, s) == (ONE, ("answers a read with ", "an empty log"))
 
 
-def test_only_reads_rest_on_clocks() -> None:
-    """And only what happens in the end rests on a replica that is left."""
+def test_only_reads_depend_on_clocks() -> None:
+    """Only the liveness properties depend on a replica surviving."""
     found = audit(Failover(), limits=Limits(engine="native", workers=1))
     resumes = {"every_write_is_acknowledged", "the_service_resumes"}
     assert {

@@ -1,4 +1,4 @@
-"""Failover among equals: what a node does, as plain functions, and more messages under way at a time."""
+"""Failover among peers: the handlers as plain functions, and a check with more messages in flight."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def given(me: Node, local: Local, *messages: tuple[Node, Message]) -> Local:
 
 
 def primary(copy: Copy) -> Local:
-    """A node that has called the others into epoch 1, of whom one has come with this copy."""
+    """Return a node that has started epoch 1, and that one peer has joined with the given copy."""
     caller, effects = MODEL.timeout(A, MODEL.boot(A), Timer.SUSPICION)
     assert {e.to for e in effects if isinstance(e, Send) and e.message == Call(1)} == {B, C}
     return given(A, caller, (B, Join(1, copy)))
@@ -47,23 +47,22 @@ def asked(local: Local, command: Keep | Read) -> Local:
     return step[0]
 
 
-def test_the_caller_goes_on_with_the_latest_copy() -> None:
-    """Under its own epoch, and once a majority has joined."""
+def test_a_new_primary_continues_from_the_latest_copy() -> None:
+    """Once a majority has joined, it stamps the copy with its own epoch."""
     begun = primary(Copy(0, 3, V))
     assert begun.members == {A, B}
     assert begun.copy == Copy(1, 3, V)
 
 
-def test_a_node_joins_one_caller_of_an_epoch_and_obeys_no_older_one() -> None:
-    """Neither another call nor a copy changes anything."""
+def test_a_node_joins_one_primary_per_epoch_and_ignores_older_epochs() -> None:
     joined, effects = MODEL.receive(C, MODEL.boot(C), A, Call(2))
     assert Send(A, Join(2, Copy(0, 0, None))) in effects
     assert MODEL.receive(C, joined, B, Call(2)) == (joined, ())
     assert MODEL.receive(C, joined, B, Store(Copy(1, 7, V))) == (joined, ())
 
 
-def test_a_client_waits_for_every_member_also_for_those_who_came_late() -> None:
-    """A majority is enough to begin, and not to answer."""
+def test_a_reply_waits_for_every_member_including_late_joiners() -> None:
+    """A majority is enough to start an epoch, but not to answer a client."""
     waits = given(A, asked(primary(Copy(0, 0, None)), Keep(V)), (C, Stored(1, 0)))
     assert waits.members == {A, B, C}
     assert MODEL.request(A, waits, Read()) is None
@@ -74,14 +73,14 @@ def test_a_client_waits_for_every_member_also_for_those_who_came_late() -> None:
     assert Reply(Copy(1, 1, V)) in effects
 
 
-def test_a_primary_that_misses_a_member_calls_for_the_next_epoch() -> None:
-    """It is the primary no more, until a majority has joined."""
+def test_a_primary_that_suspects_a_member_starts_the_next_epoch() -> None:
+    """It stops acting as the primary until a majority has joined."""
     calls, _ = MODEL.timeout(A, asked(primary(Copy(0, 0, None)), Read()), Timer.SUSPICION)
     assert (calls.epoch, calls.members, calls.asked) == (2, frozenset({A}), False)
 
 
-def test_it_holds_with_two_messages_under_way() -> None:
-    """An old primary may then hear a late answer when clients have heard from the new one."""
+def test_failover_is_safe_with_two_messages_in_flight() -> None:
+    """An old primary can then get a late reply after the new one has answered clients."""
     found = check(FailoverServers(max_in_flight=2, crashes=0), engine="native", deadlock=False)
     assert found["no_stale_replies"].verdict.evidence is Evidence.WITHIN_BOUNDS
     assert not found.violated

@@ -1,4 +1,4 @@
-"""Failure detectors: which of their guarantees rests on which assumption."""
+"""Failure detectors: which guarantee depends on which assumption."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ def broken(model: Model[Any]) -> dict[str, set[str]]:
     }
 
 
-def test_each_guarantee_rests_on_what_it_says() -> None:
-    """Accuracy needs bounds on delays, known or not; completeness needs only that time goes on."""
+def test_each_guarantee_depends_on_the_documented_assumptions() -> None:
+    """Accuracy needs a bound on delays, known or not. Completeness only needs time to advance."""
     assert broken(FailureDetector()) == {
         "clocks_keep_ticking": {"strong_completeness", "eventual_strong_accuracy"},
         "the_network_settles": {"eventual_strong_accuracy"},
@@ -33,8 +33,8 @@ def test_each_guarantee_rests_on_what_it_says() -> None:
 
 
 @pytest.mark.parametrize("longest", [3, 6])
-def test_how_far_timeouts_grow_changes_no_verdict(longest: int) -> None:
-    """As long as it is above the bound; to the detector the bound is unknown."""
+def test_the_cap_on_timeouts_changes_no_verdict(longest: int) -> None:
+    """The cap only has to exceed the bound on delays, which the detector does not know."""
     names = ["strong_completeness", "eventual_strong_accuracy"]
     result = check(FailureDetector(longest=longest), properties=names, engine="native", workers=1)
     assert {str(result[name].verdict) for name in names} == {"exhaustive for this size"}

@@ -1,7 +1,7 @@
-"""The lemmas of the specs: true, inductive together with the properties, and each of them needed.
+"""The specs' lemmas are true, inductive together with the properties, and all needed.
 
-No solver takes part in this.  Where a model is small enough, every value of the type of its state is
-looked at, reachable or not.
+These tests use no solver. Where a model is small enough, they enumerate every value of its state type, reachable or
+not.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ INSTANCES = [TwoPhaseCommit(), TwoPhaseCommit(rms=5), Voting(), Voting(max_ballo
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("model", INSTANCES, ids=repr)
 def test_lemmas_hold_in_every_reachable_state(model: Model[Any], engine: Any) -> None:
-    """They are asked for alone, so that none is forgotten behind a property."""
+    """The lemmas are checked on their own, so that no property can mask one."""
     names = [lemma.name for lemma in declare(model).lemmas]
     result = check(model, properties=names, engine=engine)
     assert [(prop.name, str(prop.verdict)) for prop in result.properties] == [
@@ -62,7 +62,7 @@ def conjuncts(declaration: Declaration) -> list[Property]:
 
 @cache
 def states(model: Model[Any]) -> tuple[tuple[Any, frozenset[str]], ...]:
-    """Every value of the type of the state, with the names of the conjuncts that are false there."""
+    """Return every value of the state type, with the names of the conjuncts that are false in it."""
     return tuple((state, false(model, state)) for state in declare(model).state.members())
 
 
@@ -74,7 +74,7 @@ declare_once = cache(declare)
 
 
 def counterexamples(model: Model[Any], dropped: str | None) -> set[tuple[str, str]]:
-    """By which actions which conjuncts become false, from states where all are true but one that is dropped."""
+    """Return the (action, conjunct) pairs that break induction when all conjuncts but `dropped` are assumed."""
     system = ReferenceSystem(declare(model))
     known = dict(states(model))
     allowed = frozenset({dropped})
@@ -92,7 +92,7 @@ SMALL = [TwoPhaseCommit(rms=2), Voting(acceptors=2, max_ballot=1)]
 
 @pytest.mark.parametrize("model", SMALL, ids=repr)
 def test_properties_and_lemmas_are_inductive(model: Model[Any]) -> None:
-    """From no state that satisfies them all does a step lead to one that does not; nor is it a deadlock."""
+    """Every state that satisfies them all has only successors that do too, and is not a deadlock."""
     assert counterexamples(model, None) == set()
     system = ReferenceSystem(declare(model))
     assert all(not false(model, state) for state in system.initial())
@@ -102,16 +102,16 @@ def test_properties_and_lemmas_are_inductive(model: Model[Any]) -> None:
 
 @pytest.mark.parametrize("lemma", [lemma.name for lemma in declare(TwoPhaseCommit()).lemmas])
 def test_each_lemma_of_two_phase_commit_is_needed(lemma: str) -> None:
-    """Without it, something is not inductive."""
+    """Without the lemma, some conjunct is not inductive."""
     assert counterexamples(TwoPhaseCommit(rms=2), lemma) != set()
 
 
 def test_a_conjunct_that_follows_from_the_others_is_not_needed() -> None:
-    """So the test before this one tells the difference."""
+    """This shows that the previous test can fail."""
     assert counterexamples(TwoPhaseCommit(rms=2), "consistency") == set()
 
 
-# -- states that a lemma excludes, and nothing else does --
+# -- states that only one lemma excludes --
 
 A1, A2, A3 = sorted(Voting().every(Acceptor), key=repr)
 V1, V2 = sorted(Voting().every(Value), key=repr)
@@ -190,7 +190,7 @@ EXCLUDED: dict[str, tuple[Model[Any], Any, str, str]] = {
 
 @pytest.mark.parametrize("lemma", EXCLUDED)
 def test_each_lemma_of_the_paxos_family_is_needed(lemma: str) -> None:
-    """It alone excludes a state from which one step breaks a property, or another lemma."""
+    """Only this lemma excludes a state from which one step violates a property or another lemma."""
     model, state, action, broken = EXCLUDED[lemma]
     assert declare(model).state.fault(state) is None
     assert false(model, state) - FOR_ANY_SIZE == {lemma}
@@ -203,8 +203,8 @@ def test_each_lemma_of_the_paxos_family_is_needed(lemma: str) -> None:
     assert (action, broken) in found
 
 
-def test_every_lemma_of_the_paxos_family_is_looked_at() -> None:
-    """A new one needs a state of its own in the table."""
+def test_every_lemma_of_the_paxos_family_is_covered() -> None:
+    """A new lemma needs its own state in `EXCLUDED`."""
     assert {lemma.name for model in (Voting(), Paxos()) for lemma in declare(model).lemmas} == {
         *EXCLUDED,
         *FOR_ANY_SIZE,

@@ -1,4 +1,4 @@
-"""Histories of transactions as in the textbook, and what the locks rest on."""
+"""Textbook histories of transactions, and the assumptions that the locks depend on."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ BOTH = frozenset({T1, T2})
 
 
 def history(text: str) -> History:
-    """`r1x w2y` is: the first transaction reads x, then the second one writes y."""
+    """Parse a history. In `r1x w2y`, transaction 1 reads x, and then transaction 2 writes y."""
     found = nothing_done(BOTH, frozenset({X, Y}))
     for use, who, item in text.split():
         operation = Operation({"x": X, "y": Y}[item], {"r": Use.READ, "w": Use.WRITE}[use])
@@ -27,30 +27,30 @@ def history(text: str) -> History:
     ("text", "serialisable", "lost_update"),
     [
         ("r1x w1x r2x w2x", True, False),  # one after the other
-        ("r1x r2x r1y r2y", True, False),  # who reads does not conflict
-        ("r1x w2x w2y", True, False),  # the first comes first, though it may commit last
+        ("r1x r2x r1y r2y", True, False),  # reads do not conflict
+        ("r1x w2x w2y", True, False),  # 1 is serialised first, though it may commit last
         ("r1x r2x w1x w2x", False, True),  # a lost update
         ("r1x r1y r2x r2y w1x w2y", False, False),  # write skew
         ("w1x r2x w2y r1y", False, False),  # each has read what the other has written
     ],
 )
-def test_a_history_is_judged_as_in_the_textbook(text: str, serialisable: bool, lost_update: bool) -> None:
+def test_a_history_is_classified_as_in_the_textbook(text: str, serialisable: bool, lost_update: bool) -> None:
     """Bernstein, Hadzilacos and Goodman 1987, chapter 2; Berenson and others 1995 for the anomalies."""
     found = history(text)
     assert serialisable == found.is_serialisable(BOTH)
     assert lost_update == found.has_lost_update(BOTH)
 
 
-def test_what_is_undone_leaves_no_trace() -> None:
-    """The other one's operations stay, and nobody comes before anybody."""
+def test_an_aborted_transaction_leaves_no_trace() -> None:
+    """The other transaction's operations stay, and no ordering constraint remains."""
     assert history("r2x") == history("r1x r2x w1x w2y").without(T1).without(T2).after(
         T2, Operation(X, Use.READ)
     )
     assert history("r1x r2x w1x").without(T1) == history("r2x")
 
 
-def test_tokens_make_a_resource_safe_whatever_clocks_do() -> None:
-    """Mutual exclusion rests on clocks; that the resource never goes back rests on no assumption."""
+def test_fencing_tokens_protect_a_resource_despite_clock_drift() -> None:
+    """Mutual exclusion depends on clocks, but rejecting stale writes needs no assumption."""
     table = audit(
         PessimisticLock(max_leases=2, crashes=0),
         properties=["stale_writes_are_fenced", "at_most_one_valid_lease"],

@@ -1,4 +1,4 @@
-"""The library gives what its manifest says: verdicts, counts, and the shortest counterexamples."""
+"""The library matches its manifest: verdicts, state counts, and the lengths of the shortest counterexamples."""
 
 import tomllib
 from collections.abc import Iterator
@@ -31,7 +31,7 @@ something is asked of every single member of their only sort that has more than 
 
 # with the default constants, no sort has two members that could be exchanged
 ALONE = {"retry", "outbox", "saga"}
-# no sort at all, whatever the constants
+# no sorts, with any constants
 WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-log", "store-sessions"}
 
 NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
@@ -69,7 +69,7 @@ def run(engine: Engine, entry: dict[str, Any], *, symmetry: bool) -> Result:
 
 
 def assert_shape(entry: dict[str, Any], trace: Trace) -> None:
-    """A finite behaviour is as short as any; a lasso goes round or stops."""
+    """Assert that a finite trace has the expected length, or that a lasso loops or stutters as expected."""
     if "loop" in entry:
         assert trace.loop is not None
         assert entry["loop"] == (not trace.stops)
@@ -79,8 +79,8 @@ def assert_shape(entry: dict[str, Any], trace: Trace) -> None:
 
 
 @pytest.mark.parametrize(("engine", "entry"), [*cases()])
-def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, Any]) -> None:
-    """The verdict, TLC's three numbers, or the violated property with the length of its trace."""
+def test_a_model_matches_the_manifest(engine: Engine, entry: dict[str, Any]) -> None:
+    """This compares the verdict, and either TLC's three counts or the violated property and its trace length."""
     result = run(engine, entry, symmetry=entry.get("symmetry", entry["spec"] in NEED_SYMMETRY))
     assert entry["verdict"] == str(result.verdict)
     if entry["verdict"] == "violated":
@@ -107,9 +107,9 @@ def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, A
     ids=name_of,
 )
 def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
-    """The same verdict, as many states in all, the same depth, and counterexamples as short.
+    """Symmetry reduction keeps the verdict, the total state count, the depth and the counterexample length.
 
-    The states in all are `represented`; `distinct` where symmetry had to be left out, which is remarked.
+    The total is `represented`. Where symmetry cannot be used it is `distinct`, and a note says so.
     """
     result = run("native", entry, symmetry=True)
     assert entry["verdict"] == str(result.verdict)
@@ -132,8 +132,8 @@ def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize(("spec", "prop"), TOLD_APART.items())
-def test_a_property_of_every_single_member_is_what_rules_symmetry_out(spec: str, prop: str) -> None:
-    """Without it, members are exchanged, and all states are represented."""
+def test_only_a_per_member_property_rules_out_symmetry(spec: str, prop: str) -> None:
+    """Without that property, symmetry reduction applies and represents all states."""
     (entry,) = [one for one in MODELS if one["spec"] == spec and one["constants"] == {}]
     (found,) = [one for one in entries() if one.id == spec]
     others = [p.name for p in declare(found.cls()).properties]
@@ -145,19 +145,19 @@ def test_a_property_of_every_single_member_is_what_rules_symmetry_out(spec: str,
 
 
 def test_every_spec_of_the_library_is_in_the_manifest() -> None:
-    """A spec that nothing pins down is not in the library."""
+    """Every spec needs expected results."""
     assert {spec.id for spec in entries()} == {entry["spec"] for entry in MODELS}
 
 
-def test_what_is_called_broken_is_violated_and_nothing_else_is() -> None:
-    """A variant may also be another right way; then its docstring does not begin with "Broken:"."""
+def test_exactly_the_variants_marked_as_broken_are_violated() -> None:
+    """A variant may also be a correct alternative, whose docstring does not begin with "Broken:"."""
     violated = {entry["spec"] for entry in MODELS if entry["verdict"] == "violated"}
     assert {spec.id for spec in entries() if spec.broken} == violated
     assert all(spec.variant_of is not None for spec in entries() if spec.broken)
 
 
 def test_every_original_has_at_least_two_broken_variants() -> None:
-    """A property that no variant breaks has not shown that it can fail."""
+    """Broken variants show that the properties can fail."""
     for spec in entries():
         if spec.variant_of is None and spec.id not in {"consensus", *AUXILIARY}:
             broken = [other for other in entries() if other.broken and other.variant_of is spec.cls]

@@ -1,6 +1,7 @@
-"""Promises and lemmas are inductive together, and without any one lemma they are not.
+"""Properties and lemmas are inductive together, and are not if any one lemma is dropped.
 
-`test_proofs.py` and `test_any_size.py` do this for the specs that they name; here are all others that have lemmas.
+`test_proofs.py` and `test_any_size.py` check this for the specs that they name. This module covers all other specs
+with lemmas.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ QUERY_S = 3000
 
 
 def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
-    """Whether a claim has a counterexample where all but one lemma is assumed."""
+    """True if an obligation has a counterexample when all invariants but `lemma` are assumed."""
     claim = theory.no_deadlock() if name == DEADLOCK else theory.preserved(name, action)
     rest = [theory.hypothesis(other) for other in theory.invariants if other != lemma]
     with Session(query_timeout_s=QUERY_S).solver(theory.circuit) as solver:
@@ -54,7 +55,7 @@ def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
     ],
 )
 def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
-    """Only the claims whose proofs have used a lemma are asked again without it, those with the fewest premises first."""
+    """Only obligations whose unsat core has the lemma are checked again without it, smallest core first."""
     declaration = declare(find(entry["spec"])(**entry["constants"]))
     theory = Theory(compile_model(declaration))
     names = [

@@ -1,6 +1,6 @@
-"""What stands in the way of a proof, as the manifest says: the prover finds that very counterexample to induction.
+"""The prover finds exactly the obstacles to a proof that the manifest lists, such as counterexamples to induction.
 
-When lemmas exclude it, its test fails, and the manifest and the page have to say what holds now.
+When new lemmas remove an obstacle, its test fails, and the manifest and the docs must be updated.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ OBSTACLES: list[dict[str, Any]] = MANIFEST["no_proof"]
 @pytest.mark.parametrize(
     "entry", [one for one in OBSTACLES if "conjuncts" in one], ids=lambda one: one["spec"]
 )
-def test_an_action_does_not_preserve_what_the_manifest_says(entry: dict[str, Any]) -> None:
-    """Although all promises and lemmas are assumed before the step."""
+def test_an_action_breaks_induction_as_the_manifest_says(entry: dict[str, Any]) -> None:
+    """All properties and lemmas are assumed before the step."""
     theory = Theory(compile_model(declare(find(entry["spec"])(**entry["constants"]))))
     with Session().solver(theory.circuit) as solver:
         for name in entry["conjuncts"]:

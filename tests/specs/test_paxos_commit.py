@@ -1,4 +1,4 @@
-"""Paxos Commit without one of its rules: whoever leaves it out can read what goes wrong."""
+"""Paxos Commit with one rule removed gives a readable counterexample."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Paxos among nodes: what choosing takes, what a node does, and what counts as chosen."""
+"""Paxos as a node protocol: the conditions for progress, the handlers, and when a value counts as chosen."""
 
 from __future__ import annotations
 
@@ -34,23 +34,23 @@ class MessagesGetLost(PaxosNodesReliable):
 
 
 def said(*sent: OneA | OneB | TwoA | TwoB) -> State:
-    """A world in which nothing has happened, but this was sent."""
+    """Return the initial state, with these messages in its history."""
     owner = Map({0: ONE, 1: TWO})
     return evolve(MODEL.boots(frozenset(), Ownership(owner)), history=History(msgs=frozenset(sent)))
 
 
-# -- what choosing takes --------------------------------------------------------------------------
+# -- conditions for progress ----------------------------------------------------------------------
 
 
-def test_where_messages_arrive_something_is_chosen_and_learned() -> None:
-    """Two nodes, no loss and no crash: no fair lasso."""
+def test_with_reliable_delivery_a_value_is_chosen_and_learned() -> None:
+    """With two nodes, no loss and no crash, there is no fair lasso."""
     result = check(PaxosNodesReliable(acceptors=2, max_in_flight=2, requests=1), engine="python")
     for name in ("a_value_is_eventually_chosen", "a_value_is_eventually_learned"):
         assert result[name].verdict.evidence is Evidence.WITHIN_BOUNDS
 
 
-def test_without_messages_that_arrive_nothing_need_be_chosen() -> None:
-    """The behaviour stops with a message under way."""
+def test_without_fair_delivery_no_value_need_be_chosen() -> None:
+    """The counterexample stutters with a message in flight."""
     model = MessagesGetLost(acceptors=2, max_in_flight=2, requests=1)
     found = check(model, engine="python", properties=["a_value_is_eventually_chosen"])
     (violated,) = found.violated
@@ -60,7 +60,7 @@ def test_without_messages_that_arrive_nothing_need_be_chosen() -> None:
 
 
 def test_the_sketch_that_votes_once_never_chooses_two_values() -> None:
-    """It is stuck, not wrong; the one that picks again is wrong, not stuck."""
+    """That sketch is safe but can get stuck. The one that picks again makes progress but is unsafe."""
     assert not check(PaxosSketch(), engine="python", properties=["agreement"]).violated
     again = check(PaxosSketchPicksAgain(), engine="python", properties=["a_value_is_eventually_chosen"])
     assert again.violated
@@ -69,20 +69,20 @@ def test_the_sketch_that_votes_once_never_chooses_two_values() -> None:
 # -- a node, as plain functions -------------------------------------------------------------------
 
 
-def test_a_node_that_is_asked_starts_its_first_ballot() -> None:
-    """It asks all nodes, itself included, and takes no second request."""
+def test_a_request_starts_the_nodes_first_ballot() -> None:
+    """The node sends Prepare to all nodes, including itself, and accepts no second request."""
     assert (ASKING.tried, ASKING.wants) == (0, V1)
     assert (*(Send(n, Prepare(0)) for n in (ONE, TWO, THREE)), SetTimer(Timer.RETRY)) == ASKED
     assert MODEL.request(ONE, ASKING, V2) is None
 
 
 def test_a_node_without_a_ballot_of_its_own_takes_no_request() -> None:
-    """Ballots belong to nodes."""
+    """Each ballot is owned by one node."""
     assert MODEL.request(TWO, MODEL.boot(TWO), V1) is None
 
 
 def test_a_promise_reports_the_last_vote_and_is_kept() -> None:
-    """Asked again for the same ballot or a lower one, the node is silent, and it votes in none below."""
+    """The acceptor then ignores a Prepare for the same ballot, and an Accept for a lower one."""
     voted, _ = MODEL.receive(TWO, MODEL.boot(TWO), ONE, Accept(0, V1))
     promised, effects = MODEL.receive(TWO, voted, THREE, Prepare(1))
     assert effects == (Send(THREE, Promise(1, Vote(0, V1))),)
@@ -91,7 +91,7 @@ def test_a_promise_reports_the_last_vote_and_is_kept() -> None:
 
 
 def test_a_proposer_proposes_the_highest_vote_of_a_majority() -> None:
-    """Its own value gives way; with no vote reported it proposes its own."""
+    """It proposes its own value only if no promise reports a vote."""
     asking = evolve(ASKING, tried=1)
     one, effects = MODEL.receive(ONE, asking, TWO, Promise(1, Vote(0, V2)))
     assert effects == ()
@@ -112,14 +112,14 @@ def test_a_proposer_learns_from_a_majority_of_votes_in_its_ballot() -> None:
     assert (both.learned, both.wants) == (V1, None)
 
 
-def test_a_late_promise_is_no_vote() -> None:
-    """Whoever answers phase 1 after it has ended is not counted in phase 2."""
+def test_a_late_promise_does_not_count_as_a_vote() -> None:
+    """A reply to phase 1 that arrives during phase 2 is ignored."""
     proposing = evolve(ASKING, proposed=V1)
     assert MODEL.receive(ONE, proposing, THREE, Promise(0, None)) == (proposing, ())
 
 
-def test_a_crash_leaves_what_is_promised_voted_and_tried() -> None:
-    """And nothing of what a client has asked; the broken variant forgets its promise."""
+def test_promised_voted_and_tried_survive_a_crash() -> None:
+    """The client's request does not. The broken variant also forgets its promise."""
     busy = evolve(ASKING, promised=1, voted=Vote(0, V1))
     left = MODEL.recover(ONE, busy)
     assert (left.promised, left.voted, left.tried, left.mine) == (1, Vote(0, V1), 0, frozenset({0, 1}))
@@ -127,23 +127,22 @@ def test_a_crash_leaves_what_is_promised_voted_and_tried() -> None:
     assert PaxosNodesForgetPromise().recover(ONE, busy).promised == -1
 
 
-# -- what the history says ------------------------------------------------------------------------
+# -- predicates over the history ------------------------------------------------------------------
 
 
-def test_a_majority_in_one_ballot_chooses() -> None:
-    """Two of three, in one ballot and for one value."""
+def test_a_majority_in_one_ballot_chooses_a_value() -> None:
     assert MODEL.chosen(said(TwoB(ONE, 0, V1), TwoB(TWO, 0, V1))) == frozenset({V1})
 
 
 def test_votes_of_different_ballots_or_values_choose_nothing() -> None:
-    """Nor does one vote."""
+    """A single vote chooses nothing either."""
     assert MODEL.chosen(said(TwoB(ONE, 0, V1), TwoB(TWO, 1, V1))) == frozenset()
     assert MODEL.chosen(said(TwoB(ONE, 0, V1), TwoB(TWO, 0, V2))) == frozenset()
     assert MODEL.chosen(said(TwoB(ONE, 0, V1))) == frozenset()
 
 
 def test_two_majorities_for_two_values_break_agreement() -> None:
-    """And two proposals in one ballot break what makes votes comparable."""
+    """Two proposals in one ballot, and a vote that its acceptor has not recorded, also violate their invariants."""
     votes = [TwoB(ONE, 0, V1), TwoB(TWO, 0, V1), TwoB(TWO, 1, V2), TwoB(THREE, 1, V2)]
     assert not MODEL.agreement(said(*votes))
     assert not MODEL.one_proposal_per_ballot(said(TwoA(0, V1), TwoA(0, V2)))

@@ -1,6 +1,6 @@
-"""The library is proved as its manifest says, by lemmas that are all needed; what is broken is not.
+"""The library's proofs match the manifest and need all their lemmas, and no broken variant is proved.
 
-What is not proved stands in the manifest with the evidence that there is instead.
+For a property that is not proved, the manifest lists the weaker evidence that it has.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ def model_of(entry: dict[str, Any]) -> Model[Any]:
 
 
 def original_of(entry: dict[str, Any]) -> str:
-    """The id of what an entry is a variant of, or its own."""
+    """Return the id of the spec that an entry is a variant of, or the entry's own id."""
     spec = next(spec for spec in LIBRARY if spec.id == entry["spec"])
     original = spec.variant_of or spec.cls
     return next(each.id for each in LIBRARY if each.cls is original)
@@ -97,7 +97,7 @@ def instances(entries: list[dict[str, Any]]) -> list[Any]:
 
 
 def seeded() -> Iterator[Any]:
-    """Proofs with seeds: several, where they are quick."""
+    """Yield each proof with several seeds, or with one if it is slow."""
     for entry in PROOFS:
         for seed in SEEDS[:1] if entry.get("slow") else SEEDS:
             yield pytest.param(entry, seed, id=f"{name_of(entry)} seed {seed}")
@@ -108,17 +108,17 @@ PARTS = {"as_transaction_commit": "as_transaction_commit.steps"}
 
 
 def proved_as(entry: dict[str, Any]) -> str:
-    """The name that a proof gives to what an instance violates."""
+    """Return the name under which a proof reports the property that an entry violates."""
     name: str = entry["property"]
     return PARTS.get(name, name)
 
 
-# -- what is proved -------------------------------------------------------------------------------
+# -- proved specs ---------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(("entry", "seed"), list(seeded()))
-def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) -> None:
-    """Every verdict, how many lemmas, and whether steps can leave bounds; whatever chance the solver takes."""
+def test_a_proof_matches_the_manifest(entry: dict[str, Any], seed: int) -> None:
+    """For each seed, this compares the verdicts, the number of lemmas, and whether a step can leave the bounds."""
     options = {"deadlock": entry.get("deadlock", True), "timeout_s": entry.get("timeout_s")}
     result = prove(model_of(entry), method=entry["method"], find_lemmas=False, seed=seed, **options)
     proof = result.proof
@@ -136,8 +136,8 @@ def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) 
     assert proof.seed == seed
 
 
-def test_whatever_has_lemmas_is_proved() -> None:
-    """An original that has some, or a variant that has some of its own, is in the manifest with a proof."""
+def test_every_spec_with_lemmas_has_a_proof() -> None:
+    """The manifest has a proof for each original with lemmas, and for each variant that adds its own."""
     generated = "roles_are_fixed"  # every system with roles has it
     lemmas = {
         spec.id: {one.function for one in declare(spec.cls()).lemmas if one.name != generated}
@@ -183,7 +183,7 @@ FOR_ANY_SIZE = ("earlier_ballots_are_blocked", "reported_votes_are_earlier")
 
 @pytest.mark.parametrize("model", PROVED_MODELS, ids=repr)
 def test_without_any_one_lemma_the_proof_fails(model: Model[Any]) -> None:
-    """Each conjunct is dropped; all that can be left out are properties."""
+    """Each conjunct is dropped in turn. The only ones that the proof can do without are properties."""
     theory = Theory(compile_model(declare(model)))
     needed = [name for name in theory.invariants if name not in FOR_ANY_SIZE]
     names = [*needed, *theory.step_properties, WELL_DEFINED]
@@ -199,7 +199,7 @@ def test_without_any_one_lemma_the_proof_fails(model: Model[Any]) -> None:
     assert follows == FOLLOWS[type(model).__name__]
 
 
-# -- what is broken -------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 BEYOND = [one for one in BROKEN if one["steps"] > (10 if one.get("engine") == "native" else 20)]
@@ -213,7 +213,7 @@ MINUTES = {"two-phase-commit-sites-lose-patience", "causal-store-against-all"}
 
 @pytest.mark.parametrize("entry", instances(WITHIN[::3]))
 def test_bounded_checking_finds_a_shortest_counterexample(entry: dict[str, Any]) -> None:
-    """As short as that of breadth-first search."""
+    """It has the same length as the one from breadth-first search."""
     steps = entry["steps"]
     result = prove(
         model_of(entry), method="bmc", depth=steps + 2, properties=[entry["property"]], deadlock=False
@@ -225,18 +225,18 @@ def test_bounded_checking_finds_a_shortest_counterexample(entry: dict[str, Any])
 
 
 @pytest.mark.parametrize("entry", instances(BEYOND)[:1])
-def test_bounded_checking_says_how_far_it_came(entry: dict[str, Any]) -> None:
-    """Where the violation lies deeper, it is bounded to the depth that was looked at, and nothing more."""
+def test_bounded_checking_reports_its_depth(entry: dict[str, Any]) -> None:
+    """If the violation is deeper, the verdict claims no more than the depth that was searched."""
     result = prove(model_of(entry), method="bmc", depth=6, properties=[entry["property"]], deadlock=False)
     assert str(result[proved_as(entry)].verdict) == "bounded to depth 6"
     assert result.exit_code == 3
 
 
 @pytest.mark.parametrize("entry", instances(WITHIN[1::2]))
-def test_nothing_violated_is_proved(entry: dict[str, Any]) -> None:
-    """The induction fails, and the real behaviour is shown from its beginning.
+def test_no_violated_property_is_proved(entry: dict[str, Any]) -> None:
+    """Induction fails, and the result has a real counterexample from an initial state.
 
-    It is searched for in 20 seconds, which is not enough for the largest on every machine.
+    The search for it is limited to 20 seconds, which on some machines is too short for the largest specs.
     """
     result = prove(model_of(entry), method="induction", properties=entry.get("properties"))
     prop = result[proved_as(entry)]
@@ -251,7 +251,7 @@ def test_nothing_violated_is_proved(entry: dict[str, Any]) -> None:
 
 @pytest.mark.parametrize("entry", [one for one in BY_INDUCTION if one["spec"] not in MINUTES], ids=name_of)
 def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any]) -> None:
-    """What it violates is no part of the largest inductive invariant, or an action raises."""
+    """Either the violated property is outside the largest inductive subset, or an action raises."""
     theory = Theory(compile_model(declare(model_of(entry))))
     name = proved_as(entry)
     assert name in {*theory.invariants, *theory.step_properties, DEADLOCK}
@@ -260,7 +260,7 @@ def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any
     assert not {name, WELL_DEFINED} <= set(found.invariant)
 
 
-# -- what is subtly false -------------------------------------------------------------------------
+# -- subtly false properties ----------------------------------------------------------------------
 
 
 @frozen
@@ -312,10 +312,8 @@ FALSE: list[Any] = [
 
 
 @pytest.mark.parametrize(("model", "name", "steps"), FALSE)
-def test_what_is_subtly_false_is_refuted_by_a_real_behaviour(
-    model: Model[Any], name: str, steps: int
-) -> None:
-    """Never proved, and the counterexample to induction is one that can happen."""
+def test_a_subtly_false_property_is_refuted_by_a_real_trace(model: Model[Any], name: str, steps: int) -> None:
+    """It is never proved, and its counterexample to induction is reachable."""
     result = prove(model, method="induction")
     assert result[name].verdict.evidence is Evidence.VIOLATED
     trace = result[name].trace

@@ -1,4 +1,4 @@
-"""Raft's elections: a leader is elected, every assumption is needed, and counting terms anew changes nothing."""
+"""Raft's elections: a leader is elected, every assumption is needed, and renumbering terms preserves behaviour."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def loop_of(trace: Trace) -> list[State]:
 
 
 def raises(trace: Trace) -> set[Node]:
-    """Who starts an election in the loop."""
+    """Return the nodes that start an election in the loop."""
     assert trace.loop is not None
     return {
         dict(step.arguments)["node"]
@@ -50,11 +50,11 @@ def raises(trace: Trace) -> set[Node]:
 
 
 def nobody_leads(model: RaftElections, states: list[State]) -> bool:
-    """Whether no server leads in any of these states."""
+    """True if no server leads in any of these states."""
     return not any(model.somebody_leads(w) for w in states)
 
 
-# -- what it takes --------------------------------------------------------------------------------
+# -- assumptions ----------------------------------------------------------------------------------
 
 
 @frozen
@@ -82,32 +82,32 @@ class NothingIsTimely(RaftElections):
         return ~all_of(self.answers_come_in_time(), self.timeouts_are_spread())
 
 
-def test_a_leader_is_elected_under_what_is_assumed() -> None:
-    """No fair lasso."""
+def test_a_leader_is_elected_under_the_assumptions() -> None:
+    """There is no fair lasso."""
     assert elected(RaftElections(max_in_flight=3)).verdict.evidence is Evidence.WITHIN_BOUNDS
 
 
-def test_there_are_behaviours_as_they_are_assumed() -> None:
-    """The assumptions do not contradict each other: timely behaviours are fair, and go on for ever."""
+def test_the_assumptions_are_satisfiable() -> None:
+    """Some infinite, fair behaviour meets the timing assumptions, so the previous test is not vacuous."""
     trace = lasso(NothingIsTimely(max_in_flight=3), "nothing_is_timely")
     assert not trace.stops
 
 
-def test_without_votes_that_arrive_the_first_election_never_ends() -> None:
-    """A candidate has asked, and nothing happens any more."""
+def test_without_fair_delivery_the_first_election_never_ends() -> None:
+    """A candidate requests votes, and then the behaviour stutters."""
     trace = lasso(VotesGetLost(max_in_flight=3))
     assert trace.stops
     assert [step.action for step in trace.steps] == [None, "timer_fires"]
 
 
-def test_without_timers_that_fire_nobody_ever_asks() -> None:
-    """The behaviour stops where it begins."""
+def test_without_fair_timers_no_election_starts() -> None:
+    """The behaviour stutters in the initial state."""
     trace = lasso(TimersStandStill(max_in_flight=3))
     assert trace.stops
     assert len(trace.steps) == 1
 
 
-def test_without_answers_in_time_one_candidate_starts_over_for_ever() -> None:
+def test_without_timely_replies_one_candidate_starts_over_forever() -> None:
     """A single candidate raises its term, and votes of earlier terms come too late."""
     model = RaftElectionsHurry(max_in_flight=3)
     trace = lasso(model)
@@ -115,7 +115,7 @@ def test_without_answers_in_time_one_candidate_starts_over_for_ever() -> None:
     assert nobody_leads(model, loop_of(trace))
 
 
-def test_without_timeouts_that_are_spread_two_candidates_duel_for_ever() -> None:
+def test_without_staggered_timeouts_two_candidates_duel_forever() -> None:
     """At least two candidates take turns raising the term, each before the other has its votes."""
     model = RaftElectionsDuel()
     trace = lasso(model)
@@ -127,7 +127,7 @@ def test_without_timeouts_that_are_spread_two_candidates_duel_for_ever() -> None
             assert not model.is_asking(before.state, dict(step.arguments)["node"])
 
 
-# -- counting terms anew --------------------------------------------------------------------------
+# -- renumbering terms ----------------------------------------------------------------------------
 
 
 @frozen
@@ -145,7 +145,7 @@ AS_IT_IS, COUNTED_ANEW = AsItIs(), RaftElections()
 
 
 def counted(w: State) -> State:
-    """The state that stands for this one."""
+    """Return the canonical state: void messages are dropped, and terms are renumbered."""
     return COUNTED_ANEW.lowered(COUNTED_ANEW.tidied(w))
 
 
@@ -157,7 +157,7 @@ def successors(model: RaftElections, w: State) -> list[State]:
 
 
 def walks(seed: int) -> Iterator[tuple[State, State]]:
-    """Steps of a cluster as it is, from a walk that keeps few messages under way."""
+    """Yield the steps of a random walk with real term numbers, which keeps few messages in flight."""
     chance = random.Random(seed)
     w = AS_IT_IS.boots(frozenset())
     for _ in range(40):
@@ -167,8 +167,8 @@ def walks(seed: int) -> Iterator[tuple[State, State]]:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_counting_terms_anew_changes_nothing(seed: int) -> None:
-    """A state and the one that stands for it have the same steps, up to those that nobody notices."""
+def test_renumbering_terms_preserves_the_steps(seed: int) -> None:
+    """A state and its canonical state have the same successors, up to stuttering."""
     for w, _ in walks(seed):
         here = counted(w)
         expected = {counted(after) for after in successors(AS_IT_IS, w)}
@@ -176,8 +176,8 @@ def test_counting_terms_anew_changes_nothing(seed: int) -> None:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_who_leads_and_who_asks_is_the_same(seed: int) -> None:
-    """The predicates of the property see no difference, but for answers that are void."""
+def test_renumbering_terms_preserves_leaders_and_candidates(seed: int) -> None:
+    """The property's predicates have the same values, once void replies are dropped."""
     for w, _ in walks(seed):
         here, tidy = counted(w), COUNTED_ANEW.tidied(w)
         for n in w.nodes:
@@ -185,8 +185,8 @@ def test_who_leads_and_who_asks_is_the_same(seed: int) -> None:
             assert COUNTED_ANEW.is_asking(here, n) == COUNTED_ANEW.is_asking(tidy, n)
 
 
-def test_what_is_void_stays_void() -> None:
-    """A message that would change nothing now changes nothing later."""
+def test_a_void_message_stays_void() -> None:
+    """A message that would have no effect now has none later either."""
     seen = 0
     for seed in range(20):
         for before, after in walks(seed):
@@ -196,14 +196,14 @@ def test_what_is_void_stays_void() -> None:
     assert seen > 100
 
 
-def test_the_walks_leave_the_terms_that_are_counted() -> None:
-    """Terms as they are grow beyond any that are counted: else nothing above is tested."""
+def test_the_walks_exceed_the_models_highest_term() -> None:
+    """Otherwise the tests above would not exercise the renumbering."""
     highest = max(w.nodes[n].current_term for seed in range(20) for w, _ in walks(seed) for n in w.nodes)
     assert highest > RaftElections().max_term
 
 
-def test_a_message_of_a_term_that_all_have_left_is_refused() -> None:
-    """It is of term 0, and tells its sender the receiver's term."""
+def test_a_message_of_a_term_that_all_servers_have_left_is_refused() -> None:
+    """It is renumbered to term 0, and the reply carries the receiver's term."""
     start = COUNTED_ANEW.boots(frozenset())
     assert {start.nodes[n].current_term for n in start.nodes} == {1}
     asked = COUNTED_ANEW.timer_fires(start, ONE, Timer.ELECTION)

@@ -1,4 +1,4 @@
-"""Who may come and go, as plain functions: what a leader may change, and whom it counts."""
+"""Raft's membership changes as plain functions: which changes a leader may make, and which servers it counts."""
 
 from __future__ import annotations
 
@@ -34,20 +34,20 @@ def leader(*log: tuple[int, object], commit: int, learner_has: int = 0) -> Serve
     )
 
 
-def test_the_latest_configuration_counts_though_it_is_not_committed() -> None:
-    """So a leader and its followers may go by different ones."""
+def test_the_latest_configuration_applies_before_it_is_committed() -> None:
+    """So a leader and its followers may use different configurations."""
     alone = configuration({ONE})
     assert MODEL.configuration(leader((1, FIRST), (2, alone), commit=1)) == alone
 
 
 def test_a_new_leader_changes_nothing_before_it_has_committed_an_entry() -> None:
-    """The correction of July 2015."""
+    """This is the fix to single-server changes that was published in July 2015."""
     assert MODEL.changes(leader((1, FIRST), (2, Command(1)), commit=1)) == frozenset()
     assert MODEL.changes(leader((1, FIRST), (2, Command(1)), commit=2)) != frozenset()
 
 
-def test_one_change_waits_for_the_other() -> None:
-    """Also where an entry of the leader's term is committed."""
+def test_a_change_waits_until_the_previous_one_is_committed() -> None:
+    """This applies even if an entry of the leader's term is committed."""
     log = (1, FIRST), (2, Command(1)), (2, configuration({ONE, TWO}))
     assert MODEL.changes(leader(*log, commit=2)) == frozenset()
     assert MODEL.changes(leader(*log, commit=3)) == {
@@ -59,7 +59,7 @@ def test_one_change_waits_for_the_other() -> None:
 
 @pytest.mark.parametrize(("learner_has", "may"), [(1, False), (2, True)])
 def test_a_learner_votes_once_it_has_caught_up(learner_has: int, may: bool) -> None:
-    """It needs all that is committed."""
+    """It must have every committed entry."""
     server = leader((1, FIRST), (2, Command(1)), commit=2, learner_has=learner_has)
     assert (configuration({ONE, TWO, THREE}) in MODEL.changes(server)) is may
 
@@ -76,14 +76,14 @@ def test_a_leader_that_is_removed_does_not_count_itself_and_steps_down() -> None
     assert [m.leader_commit for m in messages if isinstance(m, AppendEntries)] == [3]
 
 
-def test_membership_and_snapshots_keep_their_promises_together() -> None:
-    """Neither layer knows the other."""
+def test_membership_and_snapshots_keep_their_properties_together() -> None:
+    """Neither layer knows about the other."""
     found = check(RaftWithSnapshots(nodes=2, max_term=1), engine="python")
     assert all(one.holds for one in found.properties if one.kind not in ("sometimes", "deadlock"))
     assert found["a_configuration_is_in_a_snapshot"].holds
 
 
 def test_a_snapshot_without_the_configuration_lets_a_learner_win() -> None:
-    """It takes itself for a voter, and lacks what the only voter commits."""
+    """The learner believes that it is a voter, and lacks entries that the only voter has committed."""
     found = check(RaftWithoutMemory(), properties=["committed_entries_are_safe"], engine="python")
     assert found["committed_entries_are_safe"].holds is False

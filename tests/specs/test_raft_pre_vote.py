@@ -1,4 +1,4 @@
-"""Pre-vote and check-quorum as plain functions: who says yes, who learns of a later term, and who steps down."""
+"""Pre-vote and check-quorum as plain functions: granting pre-votes, learning of later terms, and stepping down."""
 
 from __future__ import annotations
 
@@ -36,24 +36,24 @@ LEADING = evolve(WAITING, role=Role.LEADER)
 
 
 def reply(local: Connected, message: Message, model: RaftPreVote = MODEL) -> tuple[Connected, object]:
-    """What a server becomes, and its first effect, if there is any."""
+    """Deliver a message, and return the server's next state and its first effect, if any."""
     after, effects = model.receive(TWO, local, THREE, message)
     return after, next(iter(effects), None)
 
 
-def test_a_server_that_misses_its_leader_grants_a_pre_vote_and_stays_as_it_is() -> None:
+def test_a_server_without_a_leader_grants_a_pre_vote_and_keeps_its_state() -> None:
     """Neither its term nor its vote changes."""
     assert reply(WAITING, PreVote(2)) == (WAITING, Send(THREE, PreVoteReply(2, True)))
 
 
 @pytest.mark.parametrize("local", [HEARING, LEADING], ids=["hears", "leads"])
-def test_a_server_that_hears_its_leader_or_leads_refuses(local: Connected) -> None:
-    """And tells its term, so that the other may follow."""
+def test_a_leader_or_a_server_that_hears_one_refuses_a_pre_vote(local: Connected) -> None:
+    """The refusal carries its term, so that the sender can catch up."""
     assert reply(local, PreVote(2)) == (local, Send(THREE, PreVoteReply(1, False)))
 
 
-def test_nobody_grants_a_pre_vote_for_its_own_term_or_an_earlier_one() -> None:
-    """There has been, or may be, a leader in it.  The answer tells the asker of the later term."""
+def test_a_pre_vote_for_the_current_term_or_an_earlier_one_is_refused() -> None:
+    """That term may already have a leader. The reply carries the receiver's term."""
     later = evolve(WAITING, current_term=2)
     assert reply(later, PreVote(2)) == (later, Send(THREE, PreVoteReply(2, False)))
     assert reply(later, PreVote(1)) == (later, Send(THREE, PreVoteReply(2, False)))
@@ -66,14 +66,14 @@ def test_a_pre_vote_compares_logs_as_a_vote_does() -> None:
     assert reply(local, PreVote(2, 1, 1))[1] == Send(THREE, PreVoteReply(2, True))
 
 
-def test_only_the_broken_variant_takes_over_the_term_of_a_pre_vote() -> None:
-    """A question about a term is no news of it."""
+def test_only_the_broken_variant_adopts_the_term_of_a_pre_vote() -> None:
+    """The term in a pre-vote request has not started yet."""
     after, _ = reply(HEARING, PreVote(2), RaftPreVoteRaisesTerm())
     assert after.current_term == 2
 
 
 def test_a_majority_of_pre_votes_starts_an_election_and_a_refusal_does_not() -> None:
-    """Only then the term rises."""
+    """The term increases only when the election starts."""
     asking, effects = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
     assert asking.current_term == 1
     assert effects == (Send(ONE, PreVote(2)), Send(THREE, PreVote(2)), SetTimer(Timer.ELECTION))
@@ -82,8 +82,8 @@ def test_a_majority_of_pre_votes_starts_an_election_and_a_refusal_does_not() -> 
     assert (elected.role, elected.current_term, elected.voted_for) == (Role.CANDIDATE, 2, TWO)
 
 
-def test_an_answer_that_comes_after_the_leader_was_heard_elects_nobody() -> None:
-    """The server has stopped asking."""
+def test_a_pre_vote_that_arrives_after_a_heartbeat_starts_no_election() -> None:
+    """The heartbeat has ended the pre-vote round."""
     asking, _ = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
     following, _ = reply(asking, AppendEntries(1, 0, 0, (), 0))
     assert following.hears_leader
@@ -91,49 +91,48 @@ def test_an_answer_that_comes_after_the_leader_was_heard_elects_nobody() -> None
 
 
 def test_a_server_in_an_earlier_term_learns_of_the_later_one_by_a_refusal() -> None:
-    """Otherwise two servers might refuse each other for ever: one for its log, the other for its term."""
+    """Otherwise two servers could refuse each other forever, one because of its log and one because of its term."""
     asking, _ = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
     after, _ = reply(asking, PreVoteReply(2, False))
     assert (after.current_term, after.role) == (2, Role.FOLLOWER)
 
 
 def test_an_old_leader_learns_of_the_later_term() -> None:
-    """A server that has stood for election in vain cannot follow it."""
+    """A server that has lost an election in a later term cannot follow the old leader."""
     later = evolve(WAITING, current_term=2)
     assert reply(later, AppendEntries(1, 0, 0, (), 0)) == (later, Send(THREE, AppendReply(2, False, 0)))
 
 
 def test_a_leader_that_hears_no_majority_steps_down() -> None:
-    """In its term, which nobody else leads."""
+    """It becomes a follower in the same term."""
     after, effects = MODEL.timeout(TWO, LEADING, Timer.ELECTION)
     assert (after.role, after.current_term) == (Role.FOLLOWER, 1)
     assert effects == (CancelTimer(Timer.HEARTBEAT), SetTimer(Timer.ELECTION))
 
 
-def test_a_leader_that_a_majority_answers_leads_on() -> None:
-    """Until the next time, for which other answers are needed."""
+def test_a_leader_that_hears_a_majority_stays_the_leader() -> None:
+    """The next check needs fresh replies."""
     answered, _ = reply(LEADING, AppendReply(1, False, 0))
     after, effects = MODEL.timeout(TWO, answered, Timer.ELECTION)
     assert (after.role, effects) == (Role.LEADER, (SetTimer(Timer.ELECTION),))
     assert MODEL.timeout(TWO, after, Timer.ELECTION)[0].role is Role.FOLLOWER
 
 
-def test_a_question_does_not_count_as_an_answer_to_a_leader() -> None:
-    """Who asks for a pre-vote does not hear it."""
+def test_a_pre_vote_request_does_not_count_towards_check_quorum() -> None:
+    """A server that requests a pre-vote is not hearing the leader."""
     asked, _ = reply(LEADING, PreVote(2))
     assert MODEL.timeout(TWO, asked, Timer.ELECTION)[0].role is Role.FOLLOWER
 
 
-def test_a_server_alone_elects_itself() -> None:
-    """And stays the leader."""
+def test_a_single_server_elects_itself_and_stays_the_leader() -> None:
     alone = RaftPreVote(nodes=1)
     leader, _ = alone.timeout(ONE, alone.boot(ONE), Timer.ELECTION)
     assert leader.role is Role.LEADER
     assert alone.timeout(ONE, leader, Timer.ELECTION)[0].role is Role.LEADER
 
 
-def test_a_leader_that_is_deposed_although_it_is_heard_breaks_the_guarantee() -> None:
-    """Once a server that heard it has lost patience, nothing is guaranteed."""
+def test_deposing_a_leader_that_is_heard_violates_stickiness() -> None:
+    """The property no longer applies once a server that heard the leader has timed out."""
     w = MODEL.boots(frozenset(), Outset(leader=ONE, outside=THREE))
     assert MODEL.leader_stickiness(w)
     follower = evolve(MODEL.follower(w.nodes[ONE]), current_term=2)
@@ -145,8 +144,8 @@ def test_a_leader_that_is_deposed_although_it_is_heard_breaks_the_guarantee() ->
         assert MODEL.leader_stickiness(impatient)
 
 
-def test_names_of_released_versions_make_these_servers_and_messages() -> None:
-    """They had no logs."""
+def test_the_names_of_released_versions_build_the_same_servers_and_messages() -> None:
+    """Their servers had no logs."""
     nobody: frozenset[Node] = frozenset()
     assert released.Server(1, None, released.Role.FOLLOWER, True, nobody) == HEARING
     asking = released.Server(1, None, released.Role.PRE_CANDIDATE, False, frozenset({TWO}))

@@ -1,4 +1,4 @@
-"""Reads of Raft, as a running server sees them: which requests are answered when, and after how many rounds."""
+"""Raft's reads on a running server: which requests are answered when, and after how many rounds."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Servers:
         self.answers += [effect.value for effect in effects if isinstance(effect, Reply)]
 
     def settle(self, cut_off: Node | None = None) -> int:
-        """Deliver everything, but nothing to or from one server; how many times a leader has asked."""
+        """Deliver all messages except those of `cut_off`, and return the number of confirmation requests."""
         asked = 0
         while self.under_way:
             sender, to, message = self.under_way.pop(0)
@@ -51,7 +51,7 @@ class Servers:
 
 
 def led(nodes: int = 3) -> tuple[Servers, Node]:
-    """Servers that have elected one, and have its first entry."""
+    """Return servers that have just elected a leader, and that leader."""
     servers = Servers(Running(nodes=nodes))
     leader = servers.nodes[0]
     servers.step(leader, Timeout(Timer.ELECTION))
@@ -81,8 +81,8 @@ def test_a_read_waits_for_the_first_entry_of_a_leader() -> None:
     assert servers.answers == [ReadIndex(1, 1, 1)]
 
 
-def test_a_leader_asks_again_with_its_heartbeat() -> None:
-    """A read does not wait for ever where a question was lost."""
+def test_a_leader_repeats_its_confirmation_request_with_the_heartbeat() -> None:
+    """So a read does not wait forever if the request was lost."""
     servers, leader = led()
     servers.step(leader, Timeout(Timer.HEARTBEAT))
     servers.settle()
@@ -93,8 +93,8 @@ def test_a_leader_asks_again_with_its_heartbeat() -> None:
     assert servers.answers == [ReadIndex(1, 1, 1)]
 
 
-def test_a_leader_that_was_replaced_drops_its_reads() -> None:
-    """Nobody confirms it any more, and a heartbeat tells it why."""
+def test_a_deposed_leader_drops_its_reads() -> None:
+    """No server confirms it, and the reply to its next heartbeat makes it step down."""
     servers, leader = led()
     servers.step(leader, Timeout(Timer.HEARTBEAT))
     servers.settle()
@@ -115,8 +115,8 @@ def test_a_single_server_answers_at_once() -> None:
     assert servers.answers == [ReadIndex(1, 1, 1)]
 
 
-def test_reads_and_snapshots_fit_on_one_server() -> None:
-    """All that both promise holds, and each does its part."""
+def test_reads_and_snapshots_work_together() -> None:
+    """Reads stay fresh, and some read is answered from a snapshot."""
     found = check(RaftFresh(), engine="python")
     assert found["reads_are_fresh"].holds
     assert found["a_read_is_answered_from_a_snapshot"].holds

@@ -1,4 +1,4 @@
-"""Layers of Raft as implementations of Raft: a mapping is refused where it says too much."""
+"""Raft's layers as refinements of Raft: a mapping that claims too much is refuted."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ class WithTwoEntries(RaftSnapshotsAsRaft):
     max_log: Annotated[int, Between(2, 2)] = 2
 
 
-def test_a_snapshot_is_no_message_of_raft_where_the_log_goes_on() -> None:
-    """With two entries a snapshot may bring one, where a leader of Raft sends both."""
+def test_a_snapshot_of_a_log_prefix_matches_no_message_of_raft() -> None:
+    """With two entries in the log, a snapshot may carry one, whereas a plain Raft leader sends both."""
     found = check(WithTwoEntries(), engine="native", properties=["as_raft"])["as_raft"]
     assert found.holds is False
     assert found.trace is not None

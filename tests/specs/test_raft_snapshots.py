@@ -1,4 +1,4 @@
-"""Snapshots that fit a log, as plain functions."""
+"""How Raft's snapshots interact with the log, as plain functions."""
 
 from __future__ import annotations
 
@@ -33,20 +33,20 @@ A1, B1, C2 = Entry(1, Command(1)), Entry(1, Command(1)), Entry(2, Command(1))
 
 
 def server(covered: int, log: tuple[Entry, ...], commit: int, term: int = 2) -> Compacted:
-    """A follower with a snapshot of so many entries of this log."""
+    """Return a follower whose snapshot covers the first `covered` entries of the log."""
     return evolve(SNAP.boot(TWO), current_term=term, covered=covered, log=log, commit_index=commit)
 
 
-def test_compaction_covers_what_is_committed_and_no_more() -> None:
-    """The broken variant covers all."""
+def test_compaction_covers_exactly_the_committed_entries() -> None:
+    """The broken variant covers the whole log."""
     held = server(0, (A1, C2), 1)
     assert SNAP.timeout(TWO, held, Compaction.COMPACTION)[0] == server(1, (A1, C2), 1)
     uncommitted = RaftSnapshotsOfUncommitted(max_log=3)
     assert uncommitted.timeout(TWO, held, Compaction.COMPACTION)[0].covered == 2
 
 
-def test_a_leader_sends_its_snapshot_to_whoever_lacks_what_is_in_it() -> None:
-    """To others it sends entries."""
+def test_a_leader_sends_its_snapshot_to_a_follower_that_lacks_compacted_entries() -> None:
+    """Other followers get entries."""
     leader = evolve(server(1, (A1, C2), 1), next_index=Map({ONE: 1, TWO: 1, THREE: 2}))
     assert SNAP.append_to(leader, ONE) == Send(ONE, InstallSnapshot(2, (A1,)))
     assert SNAP.append_to(leader, THREE) == Send(THREE, AppendEntries(2, 1, 1, (C2,), 1))
@@ -73,8 +73,8 @@ def test_a_snapshot_that_conflicts_replaces_the_log() -> None:
     assert (kept.covered, kept.log) == (1, (C2, B1))
 
 
-def test_a_shorter_snapshot_than_its_own_changes_nothing() -> None:
-    """What was applied is not taken back."""
+def test_a_snapshot_shorter_than_the_servers_own_is_ignored() -> None:
+    """Applied entries are never undone."""
     held = server(2, (A1, C2), 2)
     assert SNAP.receive(TWO, held, ONE, InstallSnapshot(2, (A1,)))[0] == held
 
@@ -85,13 +85,12 @@ def test_entries_that_a_snapshot_covers_are_skipped() -> None:
     assert SNAP.receive(TWO, held, ONE, AppendEntries(2, 0, 0, (A1, C2), 0))[0] == server(1, (A1, C2), 1)
 
 
-def test_a_restart_knows_that_the_snapshot_is_committed() -> None:
-    """And nothing of the log behind it."""
+def test_after_a_restart_the_commit_index_is_that_of_the_snapshot() -> None:
     assert SNAP.start(TWO, SNAP.recover(TWO, server(1, (A1, C2), 2)))[0] == server(1, (A1, C2), 1)
 
 
 @pytest.mark.parametrize("server", [Raft(), RaftSnapshots()], ids=["raft", "raft-snapshots"])
-def test_only_a_leader_or_a_vote_puts_off_an_election(server: Any) -> None:
+def test_only_a_leader_or_a_granted_vote_resets_the_election_timer(server: Any) -> None:
     """Figure 2: otherwise a candidate that cannot win would keep others from trying."""
 
     def puts_off(message: object) -> bool:

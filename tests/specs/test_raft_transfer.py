@@ -1,4 +1,4 @@
-"""Transfer of leadership, step by step, alone and beside pre-votes and snapshots."""
+"""Leadership transfer, step by step, alone and combined with pre-votes and snapshots."""
 
 from __future__ import annotations
 
@@ -24,27 +24,26 @@ LEADER, ELECTED = MODEL.become_leader(ONE, CANDIDATE)
 
 
 def seeking() -> Transferring:
-    """A leader that has begun to hand over."""
+    """Return a leader that has started a transfer."""
     return MODEL.timeout(ONE, LEADER, Transfer.TRANSFER)[0]
 
 
-def test_every_leader_may_be_told_to_hand_over() -> None:
-    """Its timer is set; others have none."""
+def test_only_a_leader_sets_the_transfer_timer() -> None:
     assert SetTimer(Transfer.TRANSFER) in ELECTED
     _, effects = MODEL.start(ONE, MODEL.boot(ONE))
     assert effects == (SetTimer(Timer.ELECTION),)
 
 
-def test_a_leader_that_hands_over_takes_no_request() -> None:
-    """Until its patience ends."""
+def test_a_leader_accepts_no_request_during_a_transfer() -> None:
+    """It accepts requests again when the transfer times out."""
     assert MODEL.request(ONE, LEADER, Command(1)) is not None
     assert MODEL.request(ONE, seeking(), Command(1)) is None
     again, effects = MODEL.timeout(ONE, seeking(), Transfer.PATIENCE)
     assert (again, effects) == (LEADER, (SetTimer(Transfer.TRANSFER),))
 
 
-def test_the_first_follower_with_the_whole_log_is_told_to_stand() -> None:
-    """Not a follower that lacks an entry, and no second one."""
+def test_the_first_follower_with_the_whole_log_gets_timeout_now() -> None:
+    """A follower that lacks an entry does not get it, and neither does a second follower."""
     behind, effects = MODEL.receive(ONE, seeking(), TWO, AppendReply(1, True, 0))
     assert (behind.handover, effects) == (Handover.SEEKS, ())
     told, effects = MODEL.receive(ONE, behind, THREE, AppendReply(1, True, 1))
@@ -53,7 +52,7 @@ def test_the_first_follower_with_the_whole_log_is_told_to_stand() -> None:
 
 
 def test_a_successor_stands_at_once_and_only_in_the_term_of_its_leader() -> None:
-    """A message that is late comes from a leader that is gone."""
+    """A TimeoutNow of an earlier term comes from a deposed leader."""
     follower = evolve(MODEL.boot(TWO), current_term=1, log=(A,))
     candidate, effects = MODEL.receive(TWO, follower, ONE, TimeoutNow(1))
     assert (candidate.role, candidate.current_term) == (Role.CANDIDATE, 2)
@@ -63,7 +62,7 @@ def test_a_successor_stands_at_once_and_only_in_the_term_of_its_leader() -> None
 
 
 def test_a_leader_that_has_handed_over_votes_for_its_successor() -> None:
-    """And its timers end."""
+    """It also cancels its transfer timers."""
     after, effects = MODEL.receive(ONE, seeking(), TWO, RequestVote(2, 1, 1))
     assert (after.role, after.handover, after.voted_for) == (Role.FOLLOWER, Handover.NONE, TWO)
     assert {CancelTimer(Transfer.TRANSFER), CancelTimer(Transfer.PATIENCE)} <= {*effects}
@@ -93,8 +92,8 @@ class FullServer(
 FULL = FullServer()
 
 
-def test_a_successor_asks_for_no_pre_vote() -> None:
-    """The others hear their leader, and would refuse."""
+def test_a_successor_skips_the_pre_vote() -> None:
+    """The other servers still hear their leader, so they would refuse."""
     follower = evolve(FULL.boot(TWO), current_term=1, hears_leader=True)
     candidate, effects = FULL.receive(TWO, follower, ONE, TimeoutNow(1))
     assert (candidate.role, candidate.current_term) == (Role.CANDIDATE, 2)
@@ -102,15 +101,15 @@ def test_a_successor_asks_for_no_pre_vote() -> None:
     assert FULL.receive(THREE, follower, TWO, RequestVote(2, 0, 0))[0].voted_for == TWO
 
 
-def test_a_snapshot_tells_that_there_is_a_leader() -> None:
-    """As entries do, so that no pre-vote is granted."""
+def test_a_snapshot_counts_as_hearing_from_the_leader() -> None:
+    """As with entries, the server then grants no pre-vote."""
     after, _ = FULL.receive(TWO, FULL.boot(TWO), ONE, InstallSnapshot(1, (A,)))
     assert after.hears_leader
     assert after.covered == 1
 
 
-def test_a_leader_without_a_majority_stops_handing_over() -> None:
-    """It is a follower, and keeps no timer of a leader."""
+def test_a_leader_without_a_majority_abandons_the_transfer() -> None:
+    """It becomes a follower, and cancels its transfer timers."""
     asking, _ = FULL.timeout(ONE, FULL.boot(ONE), Timer.ELECTION)
     candidate, _ = FULL.receive(ONE, asking, TWO, PreVoteReply(1, True))
     leader, _ = FULL.receive(ONE, candidate, TWO, VoteReply(1, True))

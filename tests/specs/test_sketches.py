@@ -1,4 +1,4 @@
-"""The sketches of introductory texts fail for the reason that is given: with what they lack, they hold."""
+"""The sketches from introductory texts fail for the stated reason, and pass once the missing rule is added."""
 
 from __future__ import annotations
 
@@ -51,27 +51,27 @@ def violated(model: Model[object], *properties: str) -> set[str]:
     return {found.name for found in result.properties if found.verdict.evidence.value == "violated"}
 
 
-def test_a_lock_that_is_tried_needs_to_be_waited_for_or_a_version_to_be_compared() -> None:
-    """Either is enough; the sketch has neither."""
+def test_the_optimistic_lock_must_wait_or_compare_versions() -> None:
+    """Either fix is enough. The sketch has neither."""
     promised = ("no_update_is_lost", "serializability")
     assert violated(OptimisticLockSketch(), *promised) == set(promised)
     assert violated(WaitsForTheLock(), *promised) == set()
     assert violated(ComparesAtTheWrite(), *promised) == set()
 
 
-def test_one_transaction_alone_is_right_with_the_sketch() -> None:
-    """So a test with one thread finds nothing."""
+def test_the_sketch_is_correct_for_a_single_transaction() -> None:
+    """So a single-threaded test would find nothing."""
     assert violated(OptimisticLockSketch(transactions=1)) == set()
 
 
-def test_an_operation_is_done_once_if_its_effect_and_its_note_are_one_step() -> None:
-    """Whatever falls between the check and that step, a crash or the same request again."""
+def test_an_operation_runs_once_if_its_effect_and_its_record_are_atomic() -> None:
+    """This holds even if a crash or a duplicate request comes between the check and that step."""
     assert violated(InOneStep(requests=2, crashes=2)) == set()
     assert violated(CheckAndRecoverSketch()) == {"executed_at_most_once"}
 
 
-def test_neither_order_of_effect_and_note_is_right() -> None:
-    """After the effect, it is done twice; before it, never.  One request without a crash goes well both ways."""
+def test_neither_order_of_effect_and_record_is_correct() -> None:
+    """Recording last can repeat the effect, and recording first can skip it. Both orders work without faults."""
     assert violated(CheckAndRecoverSketch(requests=1)) == {"executed_at_most_once"}
     assert violated(CheckAndRecoverSketchNotesFirst()) == {"replies_follow_execution"}
     assert violated(CheckAndRecoverSketch(requests=1, crashes=0)) == set()

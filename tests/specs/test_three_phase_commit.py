@@ -1,4 +1,4 @@
-"""Three-phase commit: what each promise rests on, and how sites go on without their coordinator."""
+"""Three-phase commit: the assumptions of each property, and how sites terminate without their coordinator."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ MODEL = ThreePhaseCommit()
 ONE, TWO, THREE = Site(1), Site(2), Site(3)
 
 
-def test_each_promise_rests_on_what_the_module_says() -> None:
-    """Only the votes need nothing of the network; nobody needs those that have failed but these themselves."""
+def test_each_property_depends_on_the_documented_assumptions() -> None:
+    """Only AC3 survives a partition, and only AC5 needs failed sites to recover."""
     found = audit(ThreePhaseCommit(sites=2), limits=Limits(engine="python"))
     breaks: dict[str, set[str]] = {name: set() for name, _ in found.properties}
     for row in found.rows:
@@ -25,7 +25,7 @@ def test_each_promise_rests_on_what_the_module_says() -> None:
 
 
 def heard(s: State, *sites: Site) -> State:
-    """The state once these sites have heard what they were told."""
+    """Return the state after these sites have received their messages."""
     for n in sites:
         after = MODEL.site_hears(s, n)
         assert after is not None
@@ -34,14 +34,14 @@ def heard(s: State, *sites: Site) -> State:
 
 
 def went_on(s: State, c: Site) -> State:
-    """The state once the coordinator has gone on."""
+    """Return the state after the coordinator's next step."""
     after = MODEL.coordinator_goes_on(s, c)
     assert after is not None
     return after
 
 
 def without(s: State, failed: Site, elected: Site) -> State:
-    """The state once a coordinator has failed, and another is elected."""
+    """Return the state after a coordinator has failed and another has been elected."""
     after = MODEL.site_fails(s, failed)
     assert after is not None
     after = MODEL.sites_elect(after, elected)
@@ -49,8 +49,8 @@ def without(s: State, failed: Site, elected: Site) -> State:
     return after
 
 
-def test_one_that_is_committable_makes_the_others_so_and_then_all_commit() -> None:
-    """The coordinator fails after only one site has heard PRE-COMMIT."""
+def test_one_committable_site_leads_all_to_commit() -> None:
+    """The coordinator fails after only one site has received PRE-COMMIT."""
     s = went_on(heard(MODEL.begins(ONE), ONE, TWO, THREE), ONE)
     s = without(heard(s, TWO), ONE, elected=THREE)
     assert (s.told[TWO], s.committable) == (Message.STATE_REQ, {TWO})
@@ -60,8 +60,8 @@ def test_one_that_is_committable_makes_the_others_so_and_then_all_commit() -> No
     assert (s.phase[TWO], s.phase[THREE]) == (Phase.COMMITTED, Phase.COMMITTED)
 
 
-def test_those_that_are_all_uncertain_abort() -> None:
-    """The coordinator fails before anybody has heard PRE-COMMIT."""
+def test_sites_that_are_all_uncertain_abort() -> None:
+    """The coordinator fails before any site has received PRE-COMMIT."""
     s = went_on(heard(MODEL.begins(ONE), ONE, TWO, THREE), ONE)
     s = went_on(heard(without(s, ONE, elected=TWO), TWO, THREE), TWO)
     assert {s.told[TWO], s.told[THREE]} == {Message.ABORT}

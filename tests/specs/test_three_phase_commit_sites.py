@@ -1,4 +1,4 @@
-"""Three-phase commit among sites: which promise rests on what, who takes over, and what a site does."""
+"""Three-phase commit as a node protocol: the assumptions of each property, coordinator failover, and the handlers."""
 
 from __future__ import annotations
 
@@ -42,11 +42,11 @@ def sent(step: Next) -> set[tuple[Site, Message]]:
     return {(effect.to, effect.message) for effect in step[1] if isinstance(effect, Send)}
 
 
-# -- which promise rests on what ------------------------------------------------------------------
+# -- assumptions ----------------------------------------------------------------------------------
 
 
-def test_each_promise_rests_on_what_the_module_says() -> None:
-    """One decision rests on timers and the network; that it is kept, and every yes, on the log alone."""
+def test_each_property_depends_on_the_documented_assumptions() -> None:
+    """AC1 depends on timers, the network and the log. AC2 and AC3 depend only on the log."""
     found = audit(ThreePhaseCommitSites(sites=2, crashes=1), limits=Limits(engine="python"))
     breaks: dict[str, set[str]] = {name: set() for name, _ in found.properties}
     for row in found.rows:
@@ -67,8 +67,8 @@ class WaitsForTheLiving(ThreePhaseCommitSites):
         return local, ()
 
 
-def test_after_a_total_failure_somebody_must_conclude_that_nobody_has_decided() -> None:
-    """With a crash less, there is always one that has gone on."""
+def test_recovery_from_a_total_failure_needs_its_own_rule() -> None:
+    """With one crash fewer, some site always stays up and can decide."""
     asked = ["ac5_everyone_decides"]
     assert check(WaitsForTheLiving(sites=2, crashes=1), engine="python", properties=asked).exit_code == 0
     assert check(WaitsForTheLiving(sites=2, crashes=2), engine="python", properties=asked).exit_code == 1
@@ -78,7 +78,7 @@ def test_after_a_total_failure_somebody_must_conclude_that_nobody_has_decided() 
 
 
 def test_a_transaction_commits_in_three_phases() -> None:
-    """The votes, PRE-COMMIT and its answers, the decision."""
+    """The phases are the votes, PRE-COMMIT with its acknowledgements, and the decision."""
     asked = MODEL.request(ONE, WORKING, (TWO, THREE))
     assert asked is not None
     assert sent(asked) == {(TWO, VoteReq(LINE)), (THREE, VoteReq(LINE))}
@@ -94,7 +94,7 @@ def test_a_transaction_commits_in_three_phases() -> None:
     assert (done[0], sent(done)) == (COMMITTED, {(n, Decision(Outcome.COMMIT)) for n in (TWO, THREE)})
 
 
-def test_a_site_whose_patience_ends_before_it_votes_says_no() -> None:
+def test_a_site_that_times_out_before_it_votes_votes_no() -> None:
     """This is how an application refuses a transaction."""
     aborted, _ = MODEL.timeout(TWO, WORKING, Timer.PATIENCE)
     assert aborted == ABORTED
@@ -104,8 +104,8 @@ def test_a_site_whose_patience_ends_before_it_votes_says_no() -> None:
     assert (told[0], sent(told)) == (ABORTED, {(n, Decision(Outcome.ABORT)) for n in (TWO, THREE)})
 
 
-def test_the_next_in_the_line_takes_over_and_the_others_wait_for_it() -> None:
-    """One committable site is enough: all that are up become committable, and then commit."""
+def test_the_next_site_in_line_takes_over_and_the_others_wait_for_it() -> None:
+    """One committable site is enough: all live sites become committable, and then commit."""
     third, effects = MODEL.timeout(THREE, committable(THREE), Timer.PATIENCE)
     assert (third.line, effects) == ((TWO, THREE), (SetTimer(Timer.PATIENCE),))
     second = MODEL.timeout(TWO, UNCERTAIN, Timer.PATIENCE)
@@ -116,23 +116,23 @@ def test_the_next_in_the_line_takes_over_and_the_others_wait_for_it() -> None:
     assert MODEL.receive(TWO, second[0], THREE, HowFar.COMMITTABLE)[0] == COMMITTED
 
 
-def test_those_that_do_not_answer_have_failed_and_the_others_decide() -> None:
-    """Before PRE-COMMIT they abort, and after it they commit."""
+def test_the_coordinator_decides_without_sites_that_time_out() -> None:
+    """Before PRE-COMMIT it aborts, and after PRE-COMMIT it commits."""
     heard = frozenset({TWO})
     assert MODEL.timeout(ONE, evolve(UNCERTAIN, heard=heard), Timer.ANSWERS)[0] == ABORTED
     assert MODEL.timeout(ONE, evolve(committable(ONE, TWO), heard=heard), Timer.ANSWERS)[0] == COMMITTED
 
 
-def test_nobody_listens_to_a_coordinator_that_was_taken_for_failed() -> None:
-    """What it has said and is late changes nothing but by a decision."""
+def test_a_suspected_coordinator_is_ignored() -> None:
+    """Its late messages have no effect, unless they carry a decision."""
     left = evolve(UNCERTAIN, line=(TWO, THREE))
     assert MODEL.receive(THREE, left, ONE, PreCommit())[0] == left
     assert MODEL.receive(THREE, left, ONE, StateReq(LINE))[0] == left
     assert MODEL.receive(THREE, left, ONE, Decision(Outcome.COMMIT))[0] == COMMITTED
 
 
-def test_a_site_that_comes_back_asks_and_takes_no_more_part() -> None:
-    """It has forgotten that it was committable, and nobody relies on it."""
+def test_a_recovered_site_only_asks_for_the_decision() -> None:
+    """It has forgotten that it was committable, so no other site relies on it."""
     left = MODEL.recover(TWO, committable(TWO))
     assert left == CRASHED
     asks = MODEL.timeout(TWO, left, Timer.PATIENCE)
@@ -141,14 +141,14 @@ def test_a_site_that_comes_back_asks_and_takes_no_more_part() -> None:
     assert MODEL.receive(TWO, left, THREE, Decision(Outcome.COMMIT))[0] == COMMITTED
 
 
-def test_a_coordinator_that_comes_back_and_asks_keeps_nobody_waiting() -> None:
-    """Its question is no word of a coordinator, so the timer runs on."""
+def test_a_decision_request_from_a_recovered_coordinator_does_not_reset_the_timer() -> None:
+    """The sender no longer acts as the coordinator, so the other sites must not wait for it."""
     assert MODEL.receive(TWO, UNCERTAIN, ONE, DecisionReq()) == (UNCERTAIN, (Send(ONE, HowFar.UNCERTAIN),))
     assert SetTimer(Timer.PATIENCE) in MODEL.receive(TWO, UNCERTAIN, ONE, PreCommit())[1]
 
 
-def test_a_decision_is_for_good() -> None:
-    """Whatever the others say, who may have taken this site for failed."""
+def test_a_decision_is_final() -> None:
+    """Sites that suspected this one may send a different decision, which it ignores."""
     assert MODEL.receive(TWO, COMMITTED, ONE, Decision(Outcome.ABORT)) == (COMMITTED, ())
     decided, effects = MODEL.receive(TWO, UNCERTAIN, ONE, Decision(Outcome.COMMIT))
     assert decided == COMMITTED

@@ -35,7 +35,7 @@ START = State(Map({ONE: Phase.WORKING, TWO: Phase.WORKING}), None, frozenset(), 
     ],
 )
 def test_the_counts_are_those_of_tlc(rms: int, distinct: int, generated: int, depth: int) -> None:
-    """All three numbers, every property exhaustively, every action taken."""
+    """All three counts match, every property is checked exhaustively, and every action is taken."""
     result = check(TwoPhaseCommit(rms=rms), symmetry=False)
     assert result.states == Counts(distinct, generated, depth)
     assert {prop.verdict.evidence for prop in result.properties} == {Evidence.EXHAUSTIVE}
@@ -45,7 +45,7 @@ def test_the_counts_are_those_of_tlc(rms: int, distinct: int, generated: int, de
 
 
 @pytest.mark.parametrize("rms", [1, 2, 3, 4, 5])
-def test_the_closed_form(rms: int) -> None:
+def test_the_counts_match_the_closed_form(rms: int) -> None:
     """6^n + 4^n + 2^n states, in 3n + 2 levels."""
     result = check(TwoPhaseCommit(rms=rms), symmetry=False)
     assert result.states.distinct == 6**rms + 4**rms + 2**rms
@@ -53,21 +53,21 @@ def test_the_closed_form(rms: int) -> None:
 
 
 def test_depth_first_finds_the_same_states() -> None:
-    """Another order, the same numbers but for the depth."""
+    """The search order changes only the depth."""
     result = check(TwoPhaseCommit(rms=3), search="dfs", symmetry=False)
     assert (result.states.distinct, result.states.generated) == (288, 1_146)
     assert result.holds
 
 
-def test_committing_takes_everybody() -> None:
-    """The shortest behaviour in which all commit: each prepares, is heard and learns, and one decision."""
+def test_the_shortest_commit_involves_every_resource_manager() -> None:
+    """It takes three steps for each (prepare, receive its vote, learn the outcome), and one for the decision."""
     trace = check(TwoPhaseCommit(rms=3))["all_commit"].trace
     assert trace is not None
     assert len(trace.steps) - 1 == 3 * 3 + 1
 
 
-def test_deciding_early_commits_what_not_all_prepared() -> None:
-    """Two of three are prepared and heard, and the decision is commit: five steps."""
+def test_deciding_early_violates_commit_validity() -> None:
+    """The trace has five steps: two of three prepare, their votes arrive, and the coordinator commits."""
     result = check(TwoPhaseCommitDecidesEarly(rms=3))
     assert [prop.name for prop in result.violated] == ["commit_validity"]
     trace = result["commit_validity"].trace
@@ -83,7 +83,7 @@ def test_deciding_early_commits_what_not_all_prepared() -> None:
 
 
 def test_deciding_early_leads_to_disagreement() -> None:
-    """Who has not prepared may abort after the others have committed."""
+    """A resource manager that has not prepared may abort after the others have committed."""
     result = check(TwoPhaseCommitDecidesEarly(rms=3), properties=["consistency"])
     assert [prop.name for prop in result.violated] == ["consistency"]
 
@@ -102,7 +102,6 @@ def test_aborting_alone_leads_to_disagreement() -> None:
 
 
 def test_preparing_sends_a_message() -> None:
-    """A working resource manager prepares and says so."""
     after = MODEL.rm_prepares(START, ONE)
     assert after == State(
         Map({ONE: Phase.PREPARED, TWO: Phase.WORKING}), None, frozenset(), frozenset({Prepared(ONE)})
@@ -112,7 +111,7 @@ def test_preparing_sends_a_message() -> None:
 
 
 def test_the_decision_is_made_once() -> None:
-    """After an abort nothing can be committed, and nothing is heard."""
+    """After an abort, the coordinator neither commits nor receives votes."""
     aborted = MODEL.tm_aborts(START)
     assert aborted is not None
     assert aborted.decision is Outcome.ABORT
@@ -122,8 +121,7 @@ def test_the_decision_is_made_once() -> None:
     assert MODEL.tm_receives_prepared(aborted, ONE) is None
 
 
-def test_committing_needs_everybody_to_be_heard() -> None:
-    """One of two is not enough."""
+def test_committing_needs_every_vote() -> None:
     assert MODEL.tm_commits(START) is None
     prepared = MODEL.rm_prepares(START, ONE)
     assert prepared is not None
@@ -132,7 +130,6 @@ def test_committing_needs_everybody_to_be_heard() -> None:
     assert MODEL.tm_commits(heard) is None
 
 
-def test_nobody_learns_what_was_not_decided() -> None:
-    """Without the message there is nothing to learn."""
+def test_no_outcome_is_learned_before_the_decision() -> None:
     assert MODEL.rm_learns_commit(START, ONE) is None
     assert MODEL.rm_learns_abort(START, TWO) is None

@@ -1,4 +1,4 @@
-"""Two-phase commit among sites: who blocks and why, which promise rests on what, and what a site does."""
+"""Two-phase commit as a node protocol: when sites block, the assumptions of each property, and the handlers."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ COMMITTED, ABORTED = evolve(WORKING, log=Outcome.COMMIT), evolve(WORKING, log=Ou
 PATIENCE = Timer.PATIENCE
 
 
-# -- which promise rests on what ------------------------------------------------------------------
+# -- assumptions ----------------------------------------------------------------------------------
 
 
-def test_each_promise_rests_on_what_the_module_says() -> None:
-    """AC1 to AC3 on the log alone; AC5 on all that is fair; and who can ask needs nobody to come back."""
+def test_each_property_depends_on_the_documented_assumptions() -> None:
+    """AC1 to AC3 depend only on the log, and AC5 on all fairness. Cooperative termination needs no recovery."""
     found = audit(TwoPhaseCommitSites(sites=2), limits=Limits(engine="python"))
     breaks: dict[str, set[str]] = {name: set() for name, _ in found.properties}
     for row in found.rows:
@@ -47,8 +47,7 @@ def test_each_promise_rests_on_what_the_module_says() -> None:
     assert breaks["only_uncertain_sites_block"] == fair
 
 
-def test_who_is_blocked_asks_for_ever_and_has_nobody_to_ask() -> None:
-    """The coordinator is down, and the others are uncertain in every state of the loop."""
+def test_uncertain_sites_block_while_the_coordinator_is_down() -> None:
     asked = ["ac5_everyone_decides", "only_uncertain_sites_block"]
     found = check(TwoPhaseCommitSitesStayDown(), engine="native", properties=asked, keep_going=True)
     assert found["only_uncertain_sites_block"].verdict.evidence is Evidence.WITHIN_BOUNDS
@@ -70,7 +69,7 @@ class NeverCommits(TwoPhaseCommitSites):
 
 
 def test_a_protocol_that_always_aborts_breaks_ac4_and_nothing_else() -> None:
-    """AC1, AC2, AC3 and AC5 all hold where nobody ever commits."""
+    """AC1, AC2, AC3 and AC5 all hold if no site ever commits."""
     found = check(NeverCommits(sites=2), engine="python", keep_going=True, deadlock=False)
     broken = {prop.name for prop in found.violated if prop.kind != "sometimes"}
     assert broken == {"ac4_all_yes_commits", "failure_free_commit_needs_no_inquiry"}
@@ -80,7 +79,7 @@ def test_a_protocol_that_always_aborts_breaks_ac4_and_nothing_else() -> None:
 
 
 def test_a_transaction_commits() -> None:
-    """A client asks the first site; the others vote; the last vote decides."""
+    """A client sends its request to the first site, the others vote, and the last vote triggers the decision."""
     asked, effects = MODEL.request(ONE, WORKING, Transaction(1)) or (WORKING, ())
     assert set(effects) == {Send(TWO, VoteReq()), Send(THREE, VoteReq())}
     assert MODEL.receive(TWO, WORKING, ONE, VoteReq()) == (UNCERTAIN, (Send(ONE, Vote(yes=True)),))
@@ -93,7 +92,7 @@ def test_a_transaction_commits() -> None:
 
 
 def test_cooperative_termination() -> None:
-    """Who is uncertain asks; who knows answers, who has not voted aborts first, who is uncertain is silent."""
+    """An uncertain site asks its peers. A decided peer replies, a working one aborts, an uncertain one is silent."""
     waiting, effects = MODEL.timeout(TWO, UNCERTAIN, PATIENCE)
     assert waiting == UNCERTAIN
     assert set(effects) == {SetTimer(PATIENCE), Send(ONE, DecisionReq()), Send(THREE, DecisionReq())}
@@ -104,8 +103,8 @@ def test_cooperative_termination() -> None:
     assert (local, effects[-1]) == (ABORTED, Send(TWO, Decision(Outcome.ABORT)))
 
 
-def test_a_coordinator_that_comes_back_has_lost_the_votes_and_aborts() -> None:
-    """Its log says that it has asked, and no more."""
+def test_a_recovered_coordinator_has_lost_the_votes_and_aborts() -> None:
+    """Its log records only that it requested the votes."""
     counted = Local(log=Record.START, yes=frozenset({TWO}))
     left = MODEL.recover(ONE, counted)
     assert left == evolve(WORKING, log=Record.START)

@@ -1,4 +1,4 @@
-"""Zab among five servers, as plain functions: of three, a leader and whoever it has just heard are a quorum."""
+"""Zab's handlers as plain functions, with five servers. With three, the leader and any one reply would be a quorum."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ PROSPECTIVE, _ = MODEL.timeout(ONE, MODEL.boot(ONE), Oracle(ONE))
 
 
 def heard(leader: Server, *received: tuple[Node, Message]) -> tuple[Server, list[tuple[Node, Message]]]:
-    """What server 1 becomes when it receives these messages, and what it sends upon the last one."""
+    """Deliver messages to server 1, and return its state and what it sends in response to the last one."""
     effects: tuple[object, ...] = ()
     for sender, message in received:
         leader, effects = MODEL.receive(ONE, leader, sender, message)
@@ -47,7 +47,7 @@ SYNCHRONIZING, _ = heard(DISCOVERING, (TWO, AckEpoch(0, ())), (THREE, AckEpoch(0
 ESTABLISHED, _ = heard(SYNCHRONIZING, (TWO, AckNewLeader(4, 0)), (THREE, AckNewLeader(4, 0)))
 
 
-def test_an_epoch_is_proposed_to_a_quorum_and_is_later_than_all_that_it_has_promised() -> None:
+def test_a_new_epoch_needs_a_quorum_and_exceeds_all_of_its_epochs() -> None:
     """Step l.1.2."""
     assert heard(PROSPECTIVE, (TWO, CEpoch(3)))[1] == []
     assert heard(PROSPECTIVE, (TWO, CEpoch(3)), (THREE, CEpoch(1)))[1] == to_both(NewEpoch(4))
@@ -55,7 +55,7 @@ def test_an_epoch_is_proposed_to_a_quorum_and_is_later_than_all_that_it_has_prom
     assert heard(DISCOVERING, (FOUR, CEpoch(5))) == (DISCOVERING, [])
 
 
-def test_the_initial_history_is_the_best_of_a_quorum_whoever_answers_first() -> None:
+def test_the_initial_history_is_the_best_of_a_quorum_in_any_order_of_replies() -> None:
     """Step l.1.4."""
     best, other = AckEpoch(2, LATER), AckEpoch(1, OLD)
     assert heard(DISCOVERING, (TWO, best))[1] == []
