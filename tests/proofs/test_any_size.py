@@ -1,4 +1,4 @@
-"""`prove` for any size: what its results say."""
+"""The results of `prove` for any size."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_two_phase_commit_is_proved_for_any_number() -> None:
     assert result.proof.any_size == ("rms",)
 
 
-def test_what_holds_for_small_sizes_alone_is_violated() -> None:
+def test_a_property_that_holds_only_for_small_sizes_is_violated() -> None:
     result = prove(Party(), any_size=True, deadlock=False)
     assert (result.exit_code, [value for _, value in result.constants]) == (1, [5])
 
@@ -45,7 +45,7 @@ def test_a_counterexample_comes_from_the_size_that_shows_it() -> None:
 
 
 def test_lemmas_are_found_at_one_size_and_proved_for_any() -> None:
-    """Without them nothing is proved; a lemma that is found is one of a proof for any size, or is left out."""
+    """The proof fails without lemmas. Each reported lemma is part of the invariant that is proved for any size."""
     assert prove(TestAndSet(), any_size=True, deadlock=False, find_lemmas=False).exit_code == 3
     found = prove(TestAndSet(), any_size=True, deadlock=False, find_lemmas=True)
     assert str(found["mutual_exclusion"].verdict) == "proved for any size"
@@ -54,8 +54,8 @@ def test_lemmas_are_found_at_one_size_and_proved_for_any() -> None:
     assert {one.name for one in found.proof.found} <= set(found.proof.invariant)
 
 
-def test_bounds_that_a_proof_does_not_look_beyond_are_named() -> None:
-    """Those that have one value: a highest number that is free cuts nothing off."""
+def test_bounds_that_limit_a_proof_are_named() -> None:
+    """Only fixed bounds are named. An upper bound that is a free constant excludes no state."""
     result = prove(Adding(), properties=["the_sum_is_no_less"], any_size=True)
     assert str(result.verdict) == "proved for any size"
     assert result.proof is not None

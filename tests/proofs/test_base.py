@@ -1,4 +1,4 @@
-"""k-induction rests on its first k states: nothing that they violate is proved, whatever a search has seen."""
+"""The base case of k-induction: a property that fails in the first k states is never proved, even without a search."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ class Guess:
 
 
 def proved_without_search(model: Line, k: int, *, guess: bool = False) -> set[str]:
-    """What k-induction proves where the search sees the initial state alone."""
+    """Return what k-induction proves when the search sees only the initial state."""
     declaration = declare(model)
     program = compile_model(declaration)
     prover = Prover(
@@ -109,13 +109,13 @@ def proved_without_search(model: Line, k: int, *, guess: bool = False) -> set[st
 
 
 @pytest.mark.parametrize("k", [2, 3, 4])
-def test_what_the_first_states_violate_is_not_proved(k: int) -> None:
-    """Each is violated within k states that nothing else leads to, some before and some after another."""
+def test_a_property_that_fails_in_the_base_case_is_not_proved(k: int) -> None:
+    """The violations lie at different depths within the first k states, and no other state leads to them."""
     assert proved_without_search(Line(), k) == {"small", "deadlock_freedom"}
 
 
-def test_a_found_lemma_is_not_assumed_before_the_first_states_satisfy_it() -> None:
-    """With it, no step from 1 would be left, and only the third state shows that there is one."""
+def test_an_inferred_lemma_is_not_assumed_until_its_base_case_holds() -> None:
+    """The lemma would rule out every step from 1, and only the third state refutes it."""
     assert proved_without_search(Line(), 2, guess=True) == {"small", "deadlock_freedom"}
 
 
@@ -126,7 +126,7 @@ def test_a_deadlock_among_the_first_states_is_found(k: int) -> None:
 
 
 @pytest.mark.parametrize("method", ["auto", "induction", "k-induction", "bmc"])
-def test_an_initial_state_outside_its_types_is_a_mistake(method: Method) -> None:
-    """As in a check, also where the properties hold of all the others."""
+def test_an_initial_state_outside_its_types_is_an_error(method: Method) -> None:
+    """As in `check`, this is an error even if the properties hold in all other states."""
     with pytest.raises(SpecError, match="an initial state puts 5"):
         prove(BeginsOutside(), properties=["small"], method=method, depth=2)

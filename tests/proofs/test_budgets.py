@@ -1,4 +1,4 @@
-"""A proof whose time ran out says so, and keeps what was shown before."""
+"""A proof that runs out of time reports it, and keeps its earlier results."""
 
 from __future__ import annotations
 
@@ -24,25 +24,25 @@ SPENT = out_of_time(5)
 
 
 def spent(*_: Any, **__: Any) -> NoReturn:
-    """What a watchdog raises in the midst of a function."""
+    """Raise OutOfBudget, as the watchdog does in the middle of a function."""
     raise OutOfBudget(SPENT)
 
 
 def proved(**options: Any) -> Result:
-    """An attempt at a lock whose safety needs a lemma."""
+    """Try to prove a lock whose safety needs a lemma."""
     return prove(TestAndSet(clients=2), properties=["mutual_exclusion"], **options)
 
 
 def flat(result: Result) -> str:
-    """The report without its line breaks."""
+    """Return the report without line breaks."""
     return " ".join(render(result).split())
 
 
 @pytest.mark.parametrize("late", ["__init__", "learn"])
-def test_time_that_ends_the_search_for_lemmas_loses_nothing(
+def test_a_timeout_in_the_lemma_search_keeps_earlier_results(
     late: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What induction and the search of states had shown is reported; and the candidates are not blamed."""
+    """The report blames the timeout, and does not claim that the candidates are insufficient."""
     monkeypatch.setattr(Learner, late, spent)
     found = proved(method="induction", find_lemmas=True)
     assert found.proof is not None
@@ -54,8 +54,9 @@ def test_time_that_ends_the_search_for_lemmas_loses_nothing(
     assert "are not enough" not in text
 
 
-def test_candidates_that_were_all_tried_are_not_enough(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The other case, which is said only then."""
+def test_a_finished_lemma_search_reports_that_the_candidates_are_not_enough(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(Learner, "_exclude", lambda *_: None)
     found = proved(method="induction", find_lemmas=True)
     assert found.proof is not None
@@ -63,8 +64,8 @@ def test_candidates_that_were_all_tried_are_not_enough(monkeypatch: pytest.Monke
     assert f"the {found.proof.candidates:,} candidates that were tried are not enough." in flat(found)
 
 
-def test_a_search_that_found_nothing_out_is_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The search for a violation has less time than the proof, and its end is not the end of the proof."""
+def test_a_search_that_times_out_leaves_reachability_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The search for a violation gets only part of the time, and the proof continues after it."""
 
     def nothing(*_: Any, **__: Any) -> NoReturn:
         raise unfinished(SPENT, None)
@@ -98,8 +99,8 @@ def test_a_phase_does_not_report_the_whole_budget_as_spent() -> None:
         assert session.out_of_budget() == out_of_share(1000)
 
 
-def test_what_has_to_be_reached_says_that_time_ran_out() -> None:
-    """Nobody knows that it lies deeper, so nobody is sent there."""
+def test_an_unreached_sometimes_reports_the_timeout() -> None:
+    """The report does not suggest a deeper search, because nothing shows that depth is the problem."""
     found = prove(TestAndSet(clients=2), timeout_s=1e-9)
     reached = [prop for prop in found.properties if prop.kind == "sometimes"]
     assert reached
@@ -120,8 +121,7 @@ def test_what_has_to_be_reached_says_that_time_ran_out() -> None:
         (StopReason.DISK_LIMIT, "--disk-limit"),
     ],
 )
-def test_the_option_is_named_whose_limit_ran_out(reason: StopReason, option: str) -> None:
-    """And no other."""
+def test_only_the_option_of_the_exhausted_limit_is_named(reason: StopReason, option: str) -> None:
     assert options_for([Diagnostic(reason, "any text"), None]) == [option]
     assert options_for(["interrupted", "the formula has more than 9 gates"]) == []
 

@@ -1,4 +1,4 @@
-"""What `prove` does where the call does not say."""
+"""The default options of `prove`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from checker.api import prove
 from tests.proofs.small import Ring
 
 
-def test_freedom_from_deadlock_is_asked_for_unless_the_call_says_no() -> None:
+def test_deadlock_freedom_is_checked_by_default() -> None:
     asked = {prop.name for prop in prove(Ring(), method="bmc", depth=1).properties}
     assert asked - {
         prop.name for prop in prove(Ring(), method="bmc", depth=1, deadlock=False).properties

@@ -1,4 +1,4 @@
-"""A proof about no behaviour proves nothing, and one about hardly any says so."""
+"""A model without behaviours is not proved, and a nearly vacuous proof gets a warning."""
 
 from __future__ import annotations
 
@@ -127,8 +127,8 @@ class NeverCools(Heats):
 
 @pytest.mark.parametrize("method", get_args(Method))
 @pytest.mark.parametrize("model", [Outside(), Contradictory()], ids=["outside", "contradictory"])
-def test_no_behaviour_proves_nothing(model: Heats, method: Method) -> None:
-    """Whatever the method: all is unknown, as a search says, and a warning names the boundary."""
+def test_a_model_without_behaviours_is_not_proved(model: Heats, method: Method) -> None:
+    """Every method gives unknown, as a search does, and a warning names the boundary."""
     result = prove(model, method=method)
     assert {str(prop.verdict) for prop in result.properties} == {"unknown"}
     assert result.exit_code == 3
@@ -136,20 +136,18 @@ def test_no_behaviour_proves_nothing(model: Heats, method: Method) -> None:
     assert str(check(model).verdict) == "unknown"
 
 
-def test_no_behaviour_proves_no_refinement() -> None:
-    """A refinement has no steps to look at either."""
+def test_the_refinement_of_a_model_without_behaviours_is_not_proved() -> None:
     result = prove(OutsideRefines(), properties=["as_heats"])
     assert {str(prop.verdict) for prop in result.properties} == {"unknown"}
 
 
 def test_an_initial_state_beyond_the_boundary_still_violates() -> None:
-    """A search asks properties of it, and so does a proof."""
+    """A search checks properties in such a state, and so does a proof."""
     result = prove(HotOutside())
     assert result["cool"].verdict.evidence is Evidence.VIOLATED
 
 
-def test_a_proof_about_initial_states_only_says_so() -> None:
-    """There is a behaviour, and nothing happens in it."""
+def test_a_proof_that_covers_only_initial_states_gets_a_warning() -> None:
     result = prove(Asleep(), properties=["even", "cool"])
     assert result["cool"].verdict.evidence is Evidence.PROVED
     assert result.warnings == (
@@ -159,7 +157,7 @@ def test_a_proof_about_initial_states_only_says_so() -> None:
 
 
 def test_an_action_that_the_invariant_rules_out_is_named() -> None:
-    """What it would do is not shown to be right."""
+    """The proof shows nothing about the effect of such an action."""
     result = prove(NeverCools(), properties=["even"])
     assert result["even"].verdict.evidence is Evidence.PROVED
     (warning,) = result.warnings

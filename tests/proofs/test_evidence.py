@@ -1,4 +1,4 @@
-"""Evidence that others can check: written conditions are refuted by two solvers, and a false one is found out."""
+"""Verification conditions can be exported and rechecked by a second solver, which catches a false one."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def proved(folder: Path, *, again: bool = False) -> Result:
 
 
 def test_every_verification_condition_is_a_file_that_both_solvers_refute(tmp_path: Path) -> None:
-    """One for each conjunct and action; read afresh by each, with what they claim at their head."""
+    """Each conjunct and action has a file, with a header comment that names the claim."""
     result = proved(tmp_path)
     assert result.proof is not None
     files = written(tmp_path)
@@ -52,7 +52,6 @@ def test_every_verification_condition_is_a_file_that_both_solvers_refute(tmp_pat
 
 
 def test_the_result_names_the_solvers_that_agreed(tmp_path: Path) -> None:
-    """Both, on every obligation that was asked of them."""
     proof = proved(tmp_path, again=True).proof
     assert proof is not None
     assert [name.split()[0] for name in proof.solvers] == ["Z3", "cvc5"]
@@ -62,21 +61,21 @@ def test_the_result_names_the_solvers_that_agreed(tmp_path: Path) -> None:
 
 
 def agreed(result: Result) -> dict[tuple[str, str], int]:
-    """On how many solvers each obligation rests that was met."""
+    """Return the number of solvers that confirmed each proved obligation."""
     assert result.proof is not None
     met = [one for one in result.proof.obligations if one.outcome == "proved"]
     return {(one.conjunct, one.action): len(one.solvers) for one in met}
 
 
-def test_what_was_not_asked_again_is_not_agreed_on() -> None:
-    """A behaviour that was found is run by CPython; the second solver is asked about its absence alone."""
+def test_only_rechecked_obligations_list_two_solvers() -> None:
+    """CPython replays a trace that was found. The second solver only rechecks claims that no trace exists."""
     names = ["x_is_2", "y_stays_below_x"]
     found = agreed(prove(Rises(), properties=names, method="bmc", depth=4, recheck=True))
     assert found == {("x_is_2", ""): 1, ("y_stays_below_x", ""): 2}
 
 
-def test_the_first_states_of_several_in_a_row_are_asked_again_too(tmp_path: Path) -> None:
-    """One file for each depth, beside those of the step, and both solvers agree on all of it."""
+def test_the_base_cases_of_k_induction_are_rechecked(tmp_path: Path) -> None:
+    """Each depth gets its own file, in addition to the files for the inductive step."""
     result = prove(Ring(), method="k-induction", depth=5, emit=str(tmp_path), recheck=True)
     assert result.proof is not None
     assert (result.proof.method, result.proof.depth) == ("k-induction", 4)
@@ -84,8 +83,8 @@ def test_the_first_states_of_several_in_a_row_are_asked_again_too(tmp_path: Path
     assert len([file for file in written(tmp_path) if "depth" in file.name]) == 4
 
 
-def test_a_condition_that_can_be_satisfied_is_a_fault_of_ours(tmp_path: Path) -> None:
-    """The question of a true claim, without the lemma that it rests on."""
+def test_disagreement_between_solvers_is_an_internal_error(tmp_path: Path) -> None:
+    """The query is for a true claim, but omits the lemma that the claim depends on."""
     theory = Theory(compile_model(declare(RingWithLemma())))
     claim = theory.preserved("never_6", "falls")
     whole = theory.build_query(claim, ["never_6", "x_is_even"])
@@ -109,7 +108,7 @@ def test_a_condition_that_can_be_satisfied_is_a_fault_of_ours(tmp_path: Path) ->
         asked(whole, tampered)
 
 
-def test_without_the_second_solver_the_call_cannot_be_made(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_recheck_without_the_second_solver_is_a_call_error(monkeypatch: pytest.MonkeyPatch) -> None:
     """The message says what to install."""
     monkeypatch.setitem(sys.modules, "cvc5", None)
     with pytest.raises(CallError) as raised:
@@ -117,8 +116,7 @@ def test_without_the_second_solver_the_call_cannot_be_made(monkeypatch: pytest.M
     assert "cvc5>=" in str(raised.value) + str(raised.value.problem.instead)
 
 
-def test_nothing_is_written_of_what_is_not_proved(tmp_path: Path) -> None:
-    """Every file is about the invariant that is left, and none about the property that is not in it."""
+def test_no_condition_is_exported_for_an_unproved_property(tmp_path: Path) -> None:
     result = prove(Ring(), method="induction", emit=str(tmp_path))
     assert result.exit_code == 0  # by a search
     assert not [file for file in written(tmp_path) if "never_6" in file.name]

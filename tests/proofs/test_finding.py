@@ -1,4 +1,4 @@
-"""Lemmas that nobody wrote: found, pasted into the spec, and proved there."""
+"""Inferred lemmas can be pasted into the spec, where they complete the proof."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tests.proofs.locks import FencedLease, Peterson, TestAndSet, TicketLock
 
 
 def without_lemmas(folder: Path) -> Model[Any]:
-    """Two-phase commit from a file in which no lemma is declared."""
+    """Return two-phase commit, loaded from a copy without its lemmas."""
     source = inspect.getsource(two_phase_commit)
     begin, end = source.index("    @lemma"), source.index("    @sometimes")
     path = folder / "bare_commit.py"
@@ -34,7 +34,7 @@ def without_lemmas(folder: Path) -> Model[Any]:
 
 
 def pasted(module: Any, name: str, result: Result, folder: Path) -> type[Model[Any]]:
-    """The spec of a module with what was found in a subclass, in a file of its own."""
+    """Write a copy of a module with the inferred lemmas in a subclass, and return that subclass."""
     assert result.proof is not None
     lines = ["", "", "@frozen", f"class Pasted({name}):", '    """With what was found."""', ""]
     methods = [textwrap.indent(textwrap.dedent(found.source), "    ") for found in result.proof.found]
@@ -50,13 +50,13 @@ def pasted(module: Any, name: str, result: Result, folder: Path) -> type[Model[A
 
 
 def safety(result: Result) -> set[Evidence]:
-    """The evidence for all that must hold in every state."""
+    """Return the evidence for the invariants and step properties."""
     return {prop.verdict.evidence for prop in result.properties if prop.kind in ("always", "step")}
 
 
 @pytest.mark.parametrize("model", [TestAndSet(clients=2), FencedLease(), Peterson(), TicketLock()], ids=repr)
 def test_locks_are_proved_by_found_lemmas_alone(model: Model[Any], tmp_path: Path) -> None:
-    """Without them nothing proves the lock; pasted into the spec they do, and nothing has to be found."""
+    """Induction fails without the lemmas. Once they are pasted in, it succeeds without a lemma search."""
     properties = [one.name for one in declare(model).properties if one.kind == "always"]
     assert (
         Evidence.PROVED not in safety(prove_blindly(model, "induction", properties=properties))
@@ -73,7 +73,7 @@ def test_locks_are_proved_by_found_lemmas_alone(model: Model[Any], tmp_path: Pat
 
 
 def test_two_phase_commit_is_proved_without_its_lemmas(tmp_path: Path) -> None:
-    """As `quorate prove` does it by default."""
+    """`quorate prove` infers lemmas by default."""
     model = without_lemmas(tmp_path)
     assert safety(prove_blindly(model, "induction")) != {Evidence.PROVED}
     found = prove(model)
@@ -82,16 +82,14 @@ def test_two_phase_commit_is_proved_without_its_lemmas(tmp_path: Path) -> None:
     assert found.proof.candidates > len(found.proof.found) > 0
 
 
-def test_no_found_lemma_saves_what_is_broken() -> None:
-    """What is violated stays violated, whatever is looked for."""
+def test_inferred_lemmas_do_not_prove_a_broken_variant() -> None:
     model = TwoPhaseCommitUnilateralAbort(rms=2)
     found = prove_blindly(model, "induction", properties=["consistency"], find_lemmas=True)
     assert found["consistency"].verdict.evidence is Evidence.UNKNOWN
     assert prove(model)["consistency"].verdict.evidence is Evidence.VIOLATED
 
 
-def test_all_candidates_compile_as_they_are_printed() -> None:
-    """What is found for the library's own spec, where nothing is missing, is nothing."""
+def test_no_lemma_is_inferred_for_a_spec_that_needs_none() -> None:
     found = prove(TwoPhaseCommit(rms=2), find_lemmas=True)
     assert found.proof is not None
     assert found.proof.found == ()

@@ -1,4 +1,4 @@
-"""Frames of unrolled behaviours: how large they are, and that raft's broken variants are found by them."""
+"""The size of unrolled frames, and bounded model checking of Raft's broken variants."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def program_of(spec: str, *constants: str) -> Program:
     ],
 )
 def test_a_frame_stays_small(spec: str, most: int) -> None:
-    """One more state costs about a tenth of what it does when packets are compared each with each."""
+    """A frame costs about a tenth of the gates that a pairwise comparison of packets would need."""
     unrolling = Unrolling(SymbolicModel(program_of(spec)), initial=True)
     unrolling.extend()
     before = unrolling.circuit.size
@@ -41,7 +41,7 @@ def test_a_frame_stays_small(spec: str, most: int) -> None:
 
 
 def test_a_choice_of_sequences_is_as_long_as_the_longest() -> None:
-    """Also where items may be absent: what is chosen is each sequence where it is the one that is chosen."""
+    """The selection equals the chosen sequence, even if some items may be absent."""
     circuit = Circuit()
     test, *present = (circuit.variable(name) for name in "tabcd")
     one = Seq(tuple((lit, Cases({at: 1})) for at, lit in enumerate(present)), dense=False)
@@ -65,7 +65,7 @@ def test_a_choice_of_sequences_is_as_long_as_the_longest() -> None:
 
 
 def shortest(program: Program, name: str, most: int) -> int | None:
-    """The fewest steps to a state that violates a property."""
+    """Return the fewest steps to a state that violates a property, or None."""
     theory = Theory(program)
     unrolling = Unrolling(theory.model, initial=True)
     with Session().solver(theory.circuit) as solver:
@@ -89,10 +89,10 @@ def shortest(program: Program, name: str, most: int) -> int | None:
 def test_the_shortest_violation_is_found(
     spec: str, constants: tuple[str, ...], name: str, steps: int
 ) -> None:
-    """At the same depth as by breadth-first search, and at none before."""
+    """The solver finds it at the same depth as breadth-first search, and no earlier."""
     assert shortest(program_of(spec, *constants), name, steps) == steps
 
 
-def test_what_holds_is_not_violated() -> None:
-    """Raft itself has no two leaders where the variant that votes twice does."""
+def test_correct_raft_has_no_violation_at_that_depth() -> None:
+    """At this depth, the variant that votes twice has two leaders."""
     assert shortest(program_of("raft", "crashes=0"), "election_safety", 6) is None

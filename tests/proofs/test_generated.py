@@ -1,8 +1,7 @@
-"""Generated programs: no verdict of a proof contradicts an exhaustive search by CPython.
+"""On generated programs, no verdict of a proof contradicts an exhaustive search in CPython.
 
-What is proved is true, what is violated is violated with the same shortest length, and what is bounded to a
-depth is not violated up to it.  The prover's own search sees the initial states alone, so that formulas have
-to know.
+A proved property holds, a violated one has a shortest counterexample of the same length, and a bounded one holds up
+to its depth. The prover's own search sees only the initial states, so the verdicts come from the formulas.
 """
 
 from __future__ import annotations
@@ -71,7 +70,7 @@ class Maker(ModelMaker):
 
 
 def searched(model: Model[Any]) -> Result | None:
-    """What a search says if it comes to its end; None where it does not, or where the spec raises."""
+    """Return the result of a complete search, or None if it does not finish or the spec raises."""
     try:
         found = check(
             model, engine="python", symmetry=False, keep_going=True, max_states=2000, timeout_s=10.0
@@ -86,7 +85,7 @@ def states_in(prop: PropertyResult) -> int | None:
 
 
 def agreeing(truth: PropertyResult, said: PropertyResult) -> str:
-    """How a verdict fits the truth, in words; fails where it does not."""
+    """Assert that a verdict is consistent with the search, and return its category."""
     evidence, wrong = said.verdict.evidence, truth.verdict.evidence is Evidence.VIOLATED
     if said.kind == "sometimes":
         if said.trace is not None:
@@ -110,7 +109,7 @@ def agreeing(truth: PropertyResult, said: PropertyResult) -> str:
 
 
 def attempts(model: Model[Any], truth: Result) -> list[Result]:
-    """Proofs by each method; bounded checking also of what the initial states alone do not violate."""
+    """Prove with each method. Bounded checking also runs on the properties that no initial state violates."""
     early = {prop.name for prop in truth.violated if states_in(prop) == 1}
     later = [prop.name for prop in truth.properties if prop.name not in early and prop.kind != "sometimes"]
     found = [
@@ -124,7 +123,7 @@ def attempts(model: Model[Any], truth: Result) -> list[Result]:
 
 
 def compiled(model: Model[Any], truth: Result) -> list[Result]:
-    """The attempts; none at a model that cannot be compiled."""
+    """Return the proof attempts, or none if the model cannot be compiled."""
     try:
         compile_model(declare(model))
     except SpecError:
@@ -134,7 +133,6 @@ def compiled(model: Model[Any], truth: Result) -> list[Result]:
 
 @pytest.mark.parametrize("begin", range(0, AT_ONCE + 50, AT_ONCE))
 def test_no_verdict_contradicts_a_search(begin: int, tmp_path: Path) -> None:
-    """For every property of every program, by every method."""
     seen: Counter[str] = Counter()
     for seed in range(begin, begin + AT_ONCE):
         model = load(Maker(Chance.seeded(seed)).source(), tmp_path)
@@ -147,8 +145,8 @@ def test_no_verdict_contradicts_a_search(begin: int, tmp_path: Path) -> None:
     assert min(seen[word] for word in ("proved", "violated", "violated later", "bounded")) >= 3, seen
 
 
-def test_what_raises_in_a_reachable_state_is_never_proved(tmp_path: Path) -> None:
-    """Where CPython stops a search with a mistake in the spec, a proof says so too, or proves less."""
+def test_a_spec_that_raises_in_a_reachable_state_is_never_proved(tmp_path: Path) -> None:
+    """If a search raises a SpecError, the proof raises one too, or is incomplete."""
     raised = 0
     for seed in range(30):
         model = load(Maker(Chance.seeded(seed)).source(), tmp_path)
@@ -161,7 +159,7 @@ def test_what_raises_in_a_reachable_state_is_never_proved(tmp_path: Path) -> Non
 
 
 def outcome(work: Callable[..., Result]) -> Result | SpecError:
-    """A result, or what is wrong with the spec."""
+    """Return the result, or the SpecError that was raised."""
     try:
         return work()
     except SpecError as error:

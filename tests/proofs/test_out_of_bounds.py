@@ -125,7 +125,9 @@ class StopsBefore(Pool):
 
 @pytest.mark.parametrize("options", METHODS, ids=lambda options: options["method"])
 @pytest.mark.parametrize("model", [Harmless, StopsBefore])
-def test_what_holds_out_of_bounds_is_not_refuted(model: type[Pool], options: dict[str, Any]) -> None:
+def test_a_property_that_holds_out_of_bounds_is_not_refuted(
+    model: type[Pool], options: dict[str, Any]
+) -> None:
     assert check(model(), engine="python", deadlock=False).exit_code == 0
     expected = Evidence.BOUNDED if options["method"] == "bmc" else Evidence.PROVED
     assert prove(model(), deadlock=False, **options).verdict.evidence is expected

@@ -1,4 +1,4 @@
-"""Induction, k-induction and bounded checking of tiny models, of which everything is known beforehand."""
+"""Induction, k-induction and bounded model checking on tiny models with known answers."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def failure_of(result: Result, name: str) -> InductionFailure:
 
 
 def test_a_counterexample_to_induction_has_two_states_and_a_reason() -> None:
-    """3 leads to 6; a search has seen that nothing reaches 3, so a lemma is missing."""
+    """3 leads to 6. A search shows that 3 is unreachable, so a lemma is missing."""
     failure = failure_of(prove(Ring(), method="induction"), "never_6")
     assert [step.action for step in failure.trace.steps] == [None, "falls"]
     assert [step.state for step in failure.trace.steps] == [Point(3, 0), Point(6, 0)]
@@ -63,8 +63,8 @@ def test_a_counterexample_to_induction_has_two_states_and_a_reason() -> None:
     assert "a lemma is missing" in failure.explanation
 
 
-def test_a_counterexample_that_happens_is_a_real_bug() -> None:
-    """The step from 4 to 5 is at the end of a real behaviour, which the property shows in full."""
+def test_a_reachable_counterexample_to_induction_is_a_real_bug() -> None:
+    """The step from 4 to 5 ends a real trace, and the result has that whole trace."""
     result = prove(Walk(), method="induction")
     failure = failure_of(result, "never_5")
     assert failure.reachable is True
@@ -75,8 +75,7 @@ def test_a_counterexample_that_happens_is_a_real_bug() -> None:
     assert result.exit_code == 1
 
 
-def test_whether_a_counterexample_can_happen_is_not_known_without_a_search() -> None:
-    """The search saw the initial state alone; nothing is said about the first state."""
+def test_reachability_of_a_counterexample_is_unknown_without_a_search() -> None:
     result = prove_blindly(Ring(), "induction")
     assert failure_of(result, "never_6").reachable is None
     assert verdicts(result) == {"never_6": UNKNOWN, "deadlock_freedom": UNKNOWN}
@@ -84,7 +83,7 @@ def test_whether_a_counterexample_can_happen_is_not_known_without_a_search() -> 
 
 
 def fewest(model: Model[Any], name: str) -> int:
-    """By brute force: the fewest fields in which a state differs from which some step violates a property."""
+    """By brute force, return the fewest fields in which a counterexample to induction differs from the initial state."""
     declaration = declare(model)
     system = ReferenceSystem(declaration)
     start = next(system.initial())
@@ -109,8 +108,8 @@ def test_counterexamples_to_induction_are_minimal(model: Model[Any], name: str) 
     assert failure.differing == fewest(model, name)
 
 
-def test_what_cpython_does_not_agree_with_is_a_fault_of_ours() -> None:
-    """A theory whose formulas are wrong: it says that the lemma fails after a step that preserves it."""
+def test_a_counterexample_that_cpython_rejects_is_an_internal_error() -> None:
+    """The tampered formula claims that the lemma fails after a step that preserves it."""
     declaration = declare(RingWithLemma())
     theory, session = Theory(compile_model(declaration)), Session()
     claim = theory.preserved("x_is_even", "goes_round")
@@ -122,8 +121,8 @@ def test_what_cpython_does_not_agree_with_is_a_fault_of_ours() -> None:
         failures.build(Failure(tampered, ("never_6", "x_is_even"), found.assignment))
 
 
-def test_a_state_in_which_what_is_assumed_fails_is_a_fault_of_ours() -> None:
-    """The model of the formulas satisfies no lemma, and is said to."""
+def test_a_counterexample_that_violates_a_hypothesis_is_an_internal_error() -> None:
+    """The solver's state violates a lemma that the tampered formula claims to hold."""
     declaration = declare(RingWithLemma())
     theory, session = Theory(compile_model(declaration)), Session()
     claim = theory.preserved("never_6", "falls")
@@ -137,37 +136,36 @@ def test_a_state_in_which_what_is_assumed_fails_is_a_fault_of_ours() -> None:
         failures.build(Failure(claim, ("never_6", "x_is_even"), found.assignment))
 
 
-# -- several states in a row ----------------------------------------------------------------------
+# -- k-induction --
 
 
 @pytest.mark.parametrize(("k", "expected"), [(2, UNKNOWN), (3, UNKNOWN), (4, PROVED)])
-def test_the_odd_tail_is_as_long_as_the_k_that_proves_it(k: int, expected: str) -> None:
-    """7, 5 and 3 lead to 6, and nothing leads to 7; so four states in a row are needed."""
+def test_k_must_exceed_the_longest_unreachable_path_to_a_violation(k: int, expected: str) -> None:
+    """The path 7, 5, 3 leads to 6, and nothing leads to 7, so the proof needs k = 4."""
     result = prove_blindly(Ring(), "k-induction", k)
     assert verdicts(result)["never_6"] == expected
     assert result.proof is not None
     assert (result.proof.depth == 4) == (expected == PROVED)
 
 
-def test_a_lemma_does_what_more_states_do() -> None:
-    """With it one state is enough."""
+def test_a_lemma_makes_plain_induction_sufficient() -> None:
     result = prove_blindly(RingWithLemma(), "induction")
     assert set(verdicts(result).values()) == {PROVED}
 
 
 @pytest.mark.parametrize("k", [2, 4, 6, 8])
-def test_what_is_violated_is_never_proved_by_more_states(k: int) -> None:
-    """The violation at the sixth state is seen by the base case, or the step fails."""
+def test_a_violated_property_is_not_proved_for_any_k(k: int) -> None:
+    """Either the base case finds the violation in the sixth state, or the inductive step fails."""
     said = verdicts(prove_blindly(Walk(), "k-induction", k))
     assert said["never_5"] != PROVED
     assert said["y_stays_below_x"] == said["steps_are_small"] == PROVED
 
 
-# -- bounds, boundaries, and what raises ----------------------------------------------------------
+# -- bounds, boundaries and exceptions --
 
 
-def test_properties_are_asked_beyond_the_boundary_and_steps_are_not_taken_there() -> None:
-    """5 is generated, and violates; from there nobody goes on to 6."""
+def test_states_beyond_the_boundary_are_checked_but_not_expanded() -> None:
+    """State 5 is generated and violates a property, but no step leads on to 6."""
     result = prove_blindly(Fenced(), "induction")
     said = verdicts(result)
     assert (said["never_6"], said["never_5"]) == (PROVED, UNKNOWN)
@@ -178,8 +176,8 @@ def test_properties_are_asked_beyond_the_boundary_and_steps_are_not_taken_there(
     assert len(found.steps) == 6
 
 
-def test_bounds_that_a_step_leaves_are_named() -> None:
-    """The proof is about the states within them."""
+def test_bounds_that_a_step_exceeds_are_named() -> None:
+    """The proof covers only the states within them."""
     result = prove(Escapes(), method="induction")
     assert result.proof is not None
     assert result.proof.bounds == ("`goes_up` can leave 0..7 (`x`)",)
@@ -188,7 +186,7 @@ def test_bounds_that_a_step_leaves_are_named() -> None:
 
 @pytest.mark.parametrize("method", ["induction", "k-induction"])
 def test_an_initial_state_beyond_the_boundary_is_named(method: Any) -> None:
-    """From there no step is taken, so nothing is proved of what it would lead to."""
+    """No step is taken from that state, so the proof does not cover its successors."""
     result = prove(BeginsBeyond(), properties=["y_is_0"], method=method)
     assert result.proof is not None
     assert result.proof.bounds == ("an initial state can lie beyond the boundary: no step is taken from it",)
@@ -196,10 +194,7 @@ def test_an_initial_state_beyond_the_boundary_is_named(method: Any) -> None:
 
 
 @pytest.mark.parametrize(("seconds", "room"), [(0.0, 10_000), (None, 0)], ids=["no time", "too large"])
-def test_bounds_that_could_not_be_asked_about_are_not_taken_for_kept(
-    seconds: float | None, room: int
-) -> None:
-    """Where that is not found out, the report says so."""
+def test_bounds_that_the_solver_could_not_decide_are_reported(seconds: float | None, room: int) -> None:
     declaration = declare(Fenced())
     theory, session = Theory(compile_model(declaration)), Session(timeout_s=seconds)
     failures = CounterexampleBuilder(declaration, theory, session)
@@ -211,7 +206,7 @@ def test_bounds_that_could_not_be_asked_about_are_not_taken_for_kept(
 
 
 def test_nothing_is_proved_while_some_state_of_the_invariant_raises() -> None:
-    """No reachable state does, but the invariant does not say so."""
+    """No reachable state raises, but the invariant is too weak to show that."""
     result = prove_blindly(RaisesBeyond(), "induction")
     assert set(verdicts(result).values()) == {UNKNOWN}
     assert failure_of(result, "well_defined").action == "divides"
@@ -228,28 +223,26 @@ def test_nothing_is_proved_while_some_state_of_the_invariant_raises() -> None:
     ],
     ids=repr,
 )
-def test_what_raises_in_a_reachable_state_is_a_mistake_in_the_spec(
-    model: Model[Any], code: str, method: Any
-) -> None:
-    """As in a search, by every method."""
+def test_an_exception_in_a_reachable_state_is_a_spec_error(model: Model[Any], code: str, method: Any) -> None:
+    """Every method reports it, as a search does."""
     with pytest.raises(SpecError) as raised:
         prove(model, method=method)
     assert raised.value.problem.code == code
 
 
 @pytest.mark.parametrize("method", ["induction", "k-induction", "bmc"])
-def test_no_step_is_taken_and_raises_beyond_the_boundary(method: Any) -> None:
-    """The only state that there is lies outside, where nothing is asked of actions: nothing is refuted, or proved."""
+def test_an_action_that_would_raise_beyond_the_boundary_is_not_evaluated(method: Any) -> None:
+    """The only state is outside the boundary, so nothing is refuted or proved."""
     result = prove_blindly(RaisesBehindTheBoundary(), method, None if method == "induction" else 3)
     assert set(verdicts(result).values()) == {"unknown"}
 
 
-# -- where behaviours begin and what they reach ---------------------------------------------------
+# -- initial states and reachability --
 
 
 @pytest.mark.parametrize("method", ["auto", "induction", "k-induction", "bmc"])
 def test_each_of_several_initial_states_counts(method: Any) -> None:
-    """One of those of the second source violates a property."""
+    """A state from the second `@initial` method violates a property."""
     result = prove(Many(), method=method)
     violated = result["never_5"]
     assert violated.verdict.evidence is Evidence.VIOLATED
@@ -257,14 +250,13 @@ def test_each_of_several_initial_states_counts(method: Any) -> None:
     assert [step.state for step in violated.trace.steps] == [Point(5, 0)]
 
 
-def test_what_is_never_reached_is_not_said_to_be() -> None:
-    """A search says that it is not, bounded checking that it was not yet."""
+def test_an_unreachable_sometimes_is_not_reported_as_reached() -> None:
+    """A complete search reports a violation, and bounded checking reports unknown."""
     assert str(prove(Hopes(), method="induction")["y_moves"].verdict) == "violated"
     assert str(prove(Hopes(), method="bmc", depth=4)["y_moves"].verdict) == UNKNOWN
 
 
-def test_a_name_that_does_not_exist_is_a_mistake_in_the_call() -> None:
-    """With the nearest one."""
+def test_an_unknown_property_is_a_call_error() -> None:
     with pytest.raises(CallError, match="has no property `never_4`"):
         prove(Ring(), properties=["never_4"])
 
@@ -274,7 +266,6 @@ def test_a_name_that_does_not_exist_is_a_mistake_in_the_call() -> None:
 
 @pytest.mark.parametrize("method", ["auto", "induction", "k-induction", "bmc"])
 def test_without_time_everything_is_unknown(method: Any) -> None:
-    """And the reason is given in words."""
     result = prove(RingWithLemma(), method=method, timeout_s=1e-6)
     assert {prop.verdict.evidence for prop in result.properties} == {Evidence.UNKNOWN}
     assert result.exit_code == 3
@@ -282,14 +273,13 @@ def test_without_time_everything_is_unknown(method: Any) -> None:
 
 
 def test_a_proof_that_is_stopped_proves_nothing() -> None:
-    """Ctrl-C before the first question."""
+    """Ctrl-C arrives before the first query."""
     result = prove(RingWithLemma(), method="induction", stopped=lambda: True)
     assert {prop.verdict.evidence for prop in result.properties} == {Evidence.UNKNOWN}
     assert "interrupted" in (result.stopped or "")
 
 
-def test_conjuncts_are_given_up_together_in_the_end() -> None:
-    """Without the lemma's help the property falls too: the largest inductive part is empty of both."""
+def test_the_inductive_subset_is_empty_without_the_lemma() -> None:
     theory = Theory(compile_model(declare(Ring())))
     with InductionProver(theory, Session()) as inductor:
         assert inductor.find_inductive_subset(["never_6"]).invariant == []

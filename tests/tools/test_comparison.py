@@ -1,4 +1,4 @@
-"""Several models side by side: cells as checks have them, the ladder of consistency models, the command."""
+"""Comparing several models in a matrix: its cells, the hierarchy of consistency models, and the command."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ STORES = ["causal-store", "timestamp-store", "sequential-store", "linearizable-s
 
 
 def holds(comparison: Comparison, spec: str, name: str) -> bool:
-    """Whether a property holds in a model that has it."""
+    """True if a property holds in the given model."""
     cell = next(model for model in comparison.models if model.spec == spec).cell(name)
     assert cell is not None
     return cell.verdict.evidence.holds
 
 
-def test_each_cell_is_what_a_check_says() -> None:
-    """Verdicts and lengths; `sometimes` is left out."""
+def test_each_cell_agrees_with_a_check() -> None:
+    """They agree on verdicts and trace lengths. `sometimes` properties are left out."""
     models = [("right", TwoPhaseCommit(rms=2)), ("wrong", TwoPhaseCommitDecidesEarly(rms=3))]
     found = compare(models, limits=Limits(engine="python"))
     for (_, model), compared in zip(models, found.models, strict=True):
@@ -46,7 +46,7 @@ def test_each_cell_is_what_a_check_says() -> None:
 
 
 def test_each_store_provides_its_model_and_fails_the_next_stronger_one() -> None:
-    """The ladder of consistency models; and what is consistent is not available under a partition."""
+    """The two strongest stores are also unavailable under a partition."""
     found = compare(
         [(store, find(f"{store}-against-all")()) for store in STORES],
         properties=[*LADDER, "every_operation_completes"],
@@ -57,7 +57,7 @@ def test_each_store_provides_its_model_and_fails_the_next_stronger_one() -> None
 
 
 def test_a_model_without_a_property_has_no_cell() -> None:
-    """And a property that none of them has is a mistake in the call."""
+    """A property that none of the models has is a call error."""
     models = [("a", TwoPhaseCommit(rms=2)), ("b", find("consensus")())]
     found = compare(models, properties=["consistency"])
     assert [len(model.cells) for model in found.models] == [1, 0]
@@ -66,8 +66,8 @@ def test_a_model_without_a_property_has_no_cell() -> None:
         compare(models, properties=["no_disagreemend"])
 
 
-def test_what_is_not_decided_makes_it_inconclusive() -> None:
-    """A budget that ran out, and Ctrl-C."""
+def test_an_undecided_cell_makes_the_comparison_inconclusive() -> None:
+    """The cause may be an exhausted budget or Ctrl-C."""
     models = [("a", TwoPhaseCommit())]
     assert compare(models, limits=Limits(max_states=5)).exit_code == 3
     stopped = compare(models, stopped=lambda: True)
@@ -75,7 +75,7 @@ def test_what_is_not_decided_makes_it_inconclusive() -> None:
 
 
 def test_a_single_spec_is_compared_with_its_variants(tmp_path: Path) -> None:
-    """Those of the library, or of the file."""
+    """The variants come from the library, or from the spec's file."""
     assert [name for name, _ in with_variants("transaction-commit")] == [
         "transaction-commit",
         "transaction-commit-without-looking",
@@ -91,13 +91,13 @@ ROUNDS = "tests/cli/specs/rounds.py"
 
 
 def ran(*arguments: str) -> tuple[int, str]:
-    """The command: its exit code, and what it prints without line breaks."""
+    """Run the command, and return its exit code and its output without line breaks."""
     done = CliRunner().invoke(group, ["matrix", *arguments], prog_name="quorate")
     return done.exit_code, " ".join((done.stdout + done.stderr).split())
 
 
-def test_a_green_cell_with_a_warning_behind_it_is_marked() -> None:
-    """The warning is told once, for each model that has it."""
+def test_a_passing_cell_with_a_warning_is_marked() -> None:
+    """The warning is printed once for each model that has it."""
     code, text = ran(f"{ROUNDS}:Rounds", f"{ROUNDS}:Broken", f"{ROUNDS}:Clipped")
     assert code == 0
     assert "stays_below ✓ ✓! (✓)! " in text
@@ -108,7 +108,7 @@ def test_a_green_cell_with_a_warning_behind_it_is_marked() -> None:
 
 
 def test_a_sometimes_that_one_model_never_reaches_has_a_row_and_counts() -> None:
-    """It is violated where everything was looked at."""
+    """It is violated if the search was exhaustive."""
     code, text = ran(f"{ROUNDS}:Rounds", f"{ROUNDS}:Stuck")
     assert code == 1
     assert "is_full ✓ ✗ " in text
@@ -127,7 +127,7 @@ def test_a_sometimes_that_one_model_never_reaches_has_a_row_and_counts() -> None
     ],
 )
 def test_strict_options_count_warnings_and_bounds(models: list[str], option: str, code: int) -> None:
-    """Only 0 becomes 3, also in JSON."""
+    """They only turn exit code 0 into 3, in JSON too."""
     named = [f"{ROUNDS}:{model}" for model in ("Rounds", *models)]
     exit_code, text = ran(*named, option)
     assert exit_code == code
@@ -137,7 +137,7 @@ def test_strict_options_count_warnings_and_bounds(models: list[str], option: str
 
 
 def test_constants_are_given_to_each_model_that_has_them() -> None:
-    """And the command that shows a counterexample has them; what none has is a mistake."""
+    """The suggested command includes them. A constant that no model has is an error."""
     code, text = ran("transaction-commit", "transaction-commit-aborts-late", "consensus", "-c", "rms=2")
     assert code == 1
     assert "1 transaction-commit rms=2 " in text
@@ -149,7 +149,7 @@ def test_constants_are_given_to_each_model_that_has_them() -> None:
 
 
 def test_the_command() -> None:
-    """Text with marks, JSON with verdicts, and the exit code of the worst."""
+    """Text shows symbols, JSON has verdicts, and the worst result decides the exit code."""
     run = CliRunner().invoke
     text = run(group, ["matrix", "transaction-commit"])
     assert text.exit_code == 1

@@ -1,4 +1,4 @@
-"""Several machines walk the behaviours that one walks, and see what it sees."""
+"""A distributed simulation generates the same behaviours and results as a local one."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.engine.search.test_simulate import shown
 
 @pytest.fixture(autouse=True)
 def _one_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Three processors of a cluster, one after the other."""
+    """Fake a cluster with three processors, whose tasks run sequentially in this process."""
 
     def side_by_side(
         function: Any, inputs: Sequence[Any], _: int, stopped: Callable[[], bool]
@@ -36,8 +36,8 @@ def asked(spec: str, behaviours: int = 100, **options: Any) -> SimulationRequest
     ("spec", "violated"),
     [("two-phase-commit", []), ("two-phase-commit-decides-early", ["commit_validity"])],
 )
-def test_a_cluster_sees_what_one_thread_sees(spec: str, violated: list[str]) -> None:
-    """Also the same violation, and the same first behaviour that reaches a `sometimes`."""
+def test_a_cluster_gives_the_same_result_as_one_thread(spec: str, violated: list[str]) -> None:
+    """That includes the violation, and the first behaviour that reaches a `sometimes`."""
     found = simulate_on_cluster(asked(spec))
     assert shown(found) == shown(
         simulate(find(spec)(), behaviours=100, depth=30, seed=3, engine="native", workers=1)
@@ -45,7 +45,7 @@ def test_a_cluster_sees_what_one_thread_sees(spec: str, violated: list[str]) -> 
     assert [one.name for one in found.violated] == violated
 
 
-def test_each_behaviour_is_walked_once() -> None:
+def test_each_behaviour_is_assigned_to_exactly_one_worker() -> None:
     numbers = [
         number
         for share in split_request(asked("paxos", 103), 12)
@@ -55,8 +55,7 @@ def test_each_behaviour_is_walked_once() -> None:
     assert len(split_request(asked("paxos", 5), 12)) == 5
 
 
-def test_what_is_cut_off_says_so() -> None:
-    """A budget that is over, and a user who has had enough."""
+def test_a_timeout_or_an_interrupt_is_reported() -> None:
     late = simulate_on_cluster(asked("two-phase-commit", 10**8, deadline=1.0))
     interrupted = simulate_on_cluster(asked("two-phase-commit"), stopped=lambda: True)
     assert "time budget" in (late.stopped or "")

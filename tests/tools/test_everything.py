@@ -1,4 +1,4 @@
-"""`quorate check --all`: the library against its manifest."""
+"""`quorate check --all` compares the library with its manifest."""
 
 from __future__ import annotations
 
@@ -22,28 +22,28 @@ FEW = ("two-phase-commit", "two-phase-commit-unilateral-abort", "two-phase-commi
 
 @pytest.fixture
 def few(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A library of three."""
+    """Restrict the library to three specs."""
     entries = [entry for entry in library()[0] if entry.id in FEW]
     monkeypatch.setattr(everything, "library", lambda: (entries, []))
 
 
 def expected(spec: str) -> Expected:
-    """What the manifest has for a spec."""
+    """Return the manifest's entry for a spec."""
     found = expected_of(spec, {})
     assert found is not None
     return found
 
 
 def run(*arguments: str) -> tuple[int, str]:
-    """The command: its exit code and what it prints."""
+    """Run the command, and return its exit code and output."""
     done = CliRunner().invoke(group, arguments, prog_name="quorate")
     return done.exit_code, done.stdout + done.stderr
 
 
 @pytest.mark.usefixtures("few")
 @pytest.mark.parametrize("jobs", ["1", "2"])
-def test_what_holds_holds_and_what_is_broken_fails(jobs: str) -> None:
-    """One line each, in order, and a last one that counts."""
+def test_correct_specs_hold_and_broken_variants_fail(jobs: str) -> None:
+    """Each spec gets one line, in order, and the last line has the totals."""
     code, text = run("check", "--all", "--jobs", jobs)
     lines = text.splitlines()
     assert code == 0
@@ -54,8 +54,8 @@ def test_what_holds_holds_and_what_is_broken_fails(jobs: str) -> None:
     assert lines[-1].startswith("PASS: 3 models, all as expected")
 
 
-def test_the_warnings_of_a_model_that_holds_stand_below_its_line() -> None:
-    """It is as expected, and not simply green."""
+def test_warnings_of_a_passing_model_appear_below_its_line() -> None:
+    """The model still counts as expected, and the summary mentions its warnings."""
     doubted = evolve(check(find(FEW[0])(rms=2)), warnings=("never taken: `x`.",))
     one = LibraryResult(FEW[0], doubted, None)
     assert line_of(one).splitlines()[1:] == ["  warning: never taken: `x`."]
@@ -63,8 +63,8 @@ def test_the_warnings_of_a_model_that_holds_stand_below_its_line() -> None:
 
 
 @pytest.mark.usefixtures("few")
-def test_a_model_that_gives_something_else_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Exit code 1, what was expected, and what was found."""
+def test_an_unexpected_result_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The exit code is 1, and the report has the expected and the actual value."""
     real = expected_of
     wrong: dict[str, Any] = {
         "two-phase-commit": {"distinct": 289},
@@ -80,8 +80,8 @@ def test_a_model_that_gives_something_else_is_told(monkeypatch: pytest.MonkeyPat
     assert "FAIL: 3 models, 3 not as expected" in text
 
 
-def test_a_verdict_that_differs_is_told_first() -> None:
-    """A model that holds although it is called broken, and the other way round."""
+def test_a_different_verdict_is_reported_first() -> None:
+    """This covers a broken variant that holds, and a correct spec that fails."""
     right, wrong = check(find(FEW[0])()), check(find(FEW[1])())
     assert str(difference(expected(FEW[1]), right)).startswith("verdict: expected violated, found exhaustive")
     assert str(difference(expected(FEW[0]), wrong)).startswith("verdict: expected exhaustive")
@@ -90,21 +90,20 @@ def test_a_verdict_that_differs_is_told_first() -> None:
 
 
 def test_a_budget_that_ran_out_is_not_as_expected() -> None:
-    """It says what ran out."""
+    """The message names the budget."""
     stopped = check(find(FEW[0])(), max_states=5)
     assert "unknown (the budget of 5 states ran out)" in str(difference(expected(FEW[0]), stopped))
 
 
 @pytest.mark.usefixtures("few")
-def test_a_model_that_the_manifest_lacks_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nothing is taken for granted."""
+def test_a_model_that_the_manifest_lacks_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(everything, "expected_of", lambda *_: None)
     assert {one.difference for one in check_all()} == {"the model is not listed in the manifest"}
 
 
 @pytest.mark.usefixtures("few")
-def test_a_model_that_cannot_be_checked_does_not_end_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its error stands in its line."""
+def test_an_error_in_one_model_does_not_stop_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The error appears on that model's line."""
     real = everything.expected_of
     monkeypatch.setattr(
         everything,
@@ -118,16 +117,16 @@ def test_a_model_that_cannot_be_checked_does_not_end_the_others(monkeypatch: pyt
 
 
 @pytest.mark.usefixtures("few")
-def test_once_stopped_what_was_found_is_kept() -> None:
-    """The last line says that it was interrupted."""
+def test_an_interrupt_keeps_the_results_so_far() -> None:
+    """The last line says that the run was interrupted."""
     found = list(check_all(stopped=lambda: True))
     assert len(found) == 1
     assert total(found, 1.0, interrupted=True).rstrip().endswith("interrupted")
 
 
 @pytest.mark.usefixtures("few")
-def test_once_stopped_what_runs_side_by_side_ends_soon() -> None:
-    """What has begun gives what it has; the first ones may have been quicker than the message."""
+def test_an_interrupt_stops_parallel_checks() -> None:
+    """Running checks return partial results. The first ones may finish before they see the interrupt."""
     found = list(check_all(at_once=2, stopped=lambda: True))
     assert "interrupted" in str(found[-1].difference)
     assert all(one.difference is None or "interrupted" in one.difference for one in found)
@@ -141,29 +140,26 @@ def test_once_stopped_what_runs_side_by_side_ends_soon() -> None:
         (["--keep-going"], "leave --keep-going out"),
     ],
 )
-def test_all_takes_no_options_of_one(options: list[str], named: str) -> None:
-    """Exit code 2."""
+def test_all_rejects_options_for_a_single_spec(options: list[str], named: str) -> None:
     code, text = run("check", "--all", *options)
     assert code == 2
     assert named in text
 
 
-def test_one_spec_has_no_jobs() -> None:
-    """Exit code 2."""
+def test_jobs_requires_all() -> None:
     code, text = run("check", "raft", "--jobs", "2")
     assert code == 2
     assert "--jobs requires --all" in text
 
 
-def test_a_check_of_nothing_asks_for_a_spec() -> None:
-    """Exit code 2."""
+def test_a_check_without_a_spec_is_a_usage_error() -> None:
     code, text = run("check")
     assert code == 2
     assert "Missing argument" in text
 
 
-def test_the_instance_with_default_constants_goes_before_others() -> None:
-    """Where there is none, the first one is taken."""
+def test_the_instance_with_default_constants_is_preferred() -> None:
+    """If the manifest has no such instance, the first one is used."""
     assert expected_of("two-phase-commit", {"rms": 4}).constants == {"rms": 4}  # type: ignore[union-attr]
     assert expected_of("two-phase-commit", {"rms": 99}).constants == {"rms": 2}  # type: ignore[union-attr]
     assert expected_of("nothing", {}) is None

@@ -1,4 +1,4 @@
-"""All states of a small model in a picture: the same as a search finds, with what is violated."""
+"""The state graph of a small model has the states that a search finds, and marks the violations."""
 
 from __future__ import annotations
 
@@ -83,13 +83,13 @@ class Stuck(Stops):
         return Count(now=9)
 
 
-def test_a_state_without_steps_is_drawn_beside_those_that_have_some() -> None:
+def test_a_state_without_transitions_is_drawn_too() -> None:
     found = graph_of(Stuck())
     assert [node.depth for node in found.nodes] == [0, 0, 1, 2, 3]
     assert len(list(ET.fromstring(render(found)).iter(f"{SVG}rect"))) == 5
 
 
-def test_a_deadlock_is_marked_and_what_lies_outside_the_boundary_has_no_steps() -> None:
+def test_a_deadlock_is_marked_and_states_outside_the_boundary_have_no_transitions() -> None:
     assert [node.violated for node in graph_of(Stops()).nodes] == [(), (), (), ("deadlock_freedom",)]
     near = graph_of(NearTheStart(rms=1))
     outside = {number for number, node in enumerate(near.nodes) if node.state.decision is not None}
@@ -98,7 +98,7 @@ def test_a_deadlock_is_marked_and_what_lies_outside_the_boundary_has_no_steps() 
     assert not any("deadlock_freedom" in near.nodes[number].violated for number in outside)
 
 
-def test_a_model_with_more_states_than_anybody_can_follow_is_refused(tmp_path: Path) -> None:
+def test_a_model_with_too_many_states_to_draw_is_refused(tmp_path: Path) -> None:
     assert state_graph(declare(TwoPhaseCommit(rms=3))) is None
     file = tmp_path / "states.svg"
     shown = ["show", "two-phase-commit", "--graph", str(file)]

@@ -195,7 +195,7 @@ def test_other_environment_is_refused(tmp_path, body):
     ],
     ids=["class of the state", "wider command", "restart without a crash"],
 )  # fmt: skip
-def test_what_the_abstraction_would_miss_is_refused(tmp_path, body, reason):
+def test_behaviour_that_the_abstraction_would_miss_is_refused(tmp_path, body, reason):
     with pytest.raises(SpecError, match=reason):
         prove_any(build(tmp_path, "True", body, lossy=True))
 

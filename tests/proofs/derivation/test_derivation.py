@@ -205,7 +205,9 @@ class Large(System[ROLE]):
 
 
 @pytest.mark.parametrize(("role", "field"), [("Node", "is_fine"), ("Well", "defined"), ("s", "w")])
-def test_a_goal_falls_with_the_only_lemma_that_implies_it(tmp_path, monkeypatch, role, field):
+def test_a_goal_is_unproved_when_the_only_lemma_that_implies_it_is_dropped(
+    tmp_path, monkeypatch, role, field
+):
     """The lemma is added and dropped in one round, and its name may be that of a built-in goal or a variable."""
     monkeypatch.setattr(prover._ClusterProver, "_find_larger_violation", lambda *_: None)
     monkeypatch.setattr(counterexamples, "MAX_STEPS", 0)

@@ -1,4 +1,4 @@
-"""Several claims are asked at once, and have the answers of one after the other.  A script stands in for Z3."""
+"""Concurrent solver queries give the same answers as sequential ones. A scripted fake replaces Z3."""
 
 from __future__ import annotations
 
@@ -70,45 +70,45 @@ class Question:
 def answers(
     monkeypatch: pytest.MonkeyPatch, script: Script, claims: Sequence[str], session: Session | None = None
 ) -> Generator[ClaimProof | str, None, None]:
-    """The answers to some claims; each letter of a claim is one of its conditions."""
+    """Run `prove_each` on some claims. Each letter of a claim stands for one of its conditions."""
     monkeypatch.setattr(query_scheduler, "FirstOrderQuery", script)
     conditions = [[cast(Condition, Named(letter)) for letter in claim] for claim in claims]
     return prove_each(session or Session(), Signature(), conditions, EFFORTS)
 
 
 def said(answer: ClaimProof | str) -> tuple[str, int] | str:
-    """The condition that proves a claim, with the number of attempts; or why none does."""
+    """Return the condition that proved a claim and the number of attempts, or the reason why none did."""
     return answer if isinstance(answer, str) else (cast(Named, answer.condition).name, answer.tried)
 
 
-def test_each_claim_gets_its_own_answer_in_turn(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also where later claims are settled sooner."""
+def test_answers_come_in_the_order_of_the_claims(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The order holds even if later claims are decided first."""
     script = Script({("a", 5): "unsat", ("b", 0): "unsat", ("c", 0): "sat", ("e", 1): "unsat"})
     found = [said(one) for one in answers(monkeypatch, script, "abcde")]
     assert found == [("a", 6), ("b", 1), NO_PROOF, "no steps are left", ("e", 2)]
     assert (script.most_open, script.open) == (MAX_IN_FLIGHT, set())
 
 
-def test_the_first_attempt_that_refutes_is_the_proof(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A later one that has begun is ended."""
+def test_the_first_unsat_attempt_is_the_proof(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Later attempts that have already started are cancelled."""
     script = Script({("b", 0): "unsat", ("c", 0): "unsat"})
     assert [said(one) for one in answers(monkeypatch, script, ["abc"])] == [("b", len(QUICK) + 1)]
     assert (("c", 0) in script.asked, script.open) == (True, set())
 
 
-def test_no_attempt_is_wasted_on_easy_claims_or_on_what_can_hold(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_further_attempt_follows_a_sat_or_unsat_answer(monkeypatch: pytest.MonkeyPatch) -> None:
     script, session = Script({("a", 1): "unsat", ("b", 0): "sat"}), Session()
     list(answers(monkeypatch, script, "ab", session))
     assert (sorted(script.asked), session.queries) == ([("a", 0), ("a", 1), ("b", 0)], 3)
 
 
-def test_an_empty_text_proves_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_empty_query_proves_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Named, "text", lambda *_: "")
     script = Script({})
     assert (list(answers(monkeypatch, script, "ab")), script.asked) == ([NO_PROOF, NO_PROOF], [])
 
 
-def test_nothing_goes_on_after_the_caller_has_heard_enough(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_closing_the_generator_cancels_all_queries(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script({("a", 0): "unsat"})
     found = answers(monkeypatch, script, "abcdefgh")
     assert (said(next(found)), bool(script.open)) == (("a", 1), True)
@@ -116,14 +116,14 @@ def test_nothing_goes_on_after_the_caller_has_heard_enough(monkeypatch: pytest.M
     assert (len(script.asked), script.open) == (MAX_IN_FLIGHT, set())
 
 
-def test_nothing_goes_on_after_ctrl_c(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ctrl_c_cancels_all_queries(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script({}, interrupted="b")
     with pytest.raises(KeyboardInterrupt):
         list(answers(monkeypatch, script, "abc"))
     assert script.open == set()
 
 
-def test_without_a_budget_nothing_is_asked(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stopped_session_sends_no_query(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script({("a", 0): "unsat"})
     found = list(answers(monkeypatch, script, "ab", Session(stopped=lambda: True)))
     assert (found, script.asked) == (["interrupted", "interrupted"], [])

@@ -1,6 +1,7 @@
-"""For each axiom and each simplification, a model of which a careless version of it would prove something false.
+"""For each axiom and simplification, a model in which a careless version of it would prove a false claim.
 
-Beside each stands a model of the same kind that is right, and proved: so it is not for want of effort that the first is not.
+Each has a similar, correct model that is proved. That shows that the false claim does not fail merely for lack of
+solver effort.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ class Node(Sort):
 
 
 def proved(model: Any) -> set[str]:
-    """What the prover for any size proves with little effort."""
+    """Return the claims that the prover for any size proves at low effort."""
     claims = BothWays(model).claims
     names = [*claims.pre_state, WELL_DEFINED, DEADLOCK]
     return set(InductionProver(claims, Session(), (QUICK,)).find_inductive_subset(names, ()).invariant)
@@ -94,11 +95,11 @@ class VoteOfTooMany(Vote):
     quorum: Annotated[int, Between(1, 9), Provided("2 * quorum > nodes")] = 2
 
 
-def test_quorums_that_meet_are_known_to() -> None:
+def test_intersecting_quorums_prove_agreement() -> None:
     assert "one_side_wins" in proved(Vote())
 
 
-def test_quorums_that_need_not_meet_are_not_taken_to() -> None:
+def test_quorums_that_may_be_disjoint_are_not_assumed_to_intersect() -> None:
     assert "one_side_wins" not in proved(VoteOfHalves())
 
 
@@ -115,13 +116,12 @@ def test_quorum_larger_than_the_sort_is_not_assumed_to_exist() -> None:
 
 
 @pytest.mark.parametrize(("nodes", "quorum"), [(3, 2), (4, 3), (4, 4)])
-def test_written_out_with_quorums_of_any_size(nodes: int, quorum: int) -> None:
-    """The axioms hold of the instances, and the claims have the answers of the prover for one size."""
+def test_grounded_formulas_agree_with_the_fixed_size_prover_for_every_quorum(nodes: int, quorum: int) -> None:
     both = BothWays(Vote(nodes=nodes, quorum=quorum))
     assert both.written_out() == both.unrolled()
 
 
-# -- how many members a majority has ------------------------------------------------------------------
+# -- the size of a majority --
 
 
 @frozen
@@ -174,12 +174,12 @@ def test_a_majority_may_be_one_node() -> None:
     assert "nobody_is_alone" not in proved(Committee())
 
 
-def test_a_condition_that_the_model_itself_does_not_satisfy_is_not_assumed() -> None:
-    """Otherwise a proof would be about other models than this one."""
+def test_a_condition_that_the_given_constants_violate_is_not_assumed() -> None:
+    """Otherwise the proof would cover other instances, but not the one that was given."""
     assert "nobody_is_alone" not in proved(CommitteeOfSeveral(nodes=1))
 
 
-# -- the greatest of some numbers ---------------------------------------------------------------------
+# -- maxima --
 
 Number = Annotated[int, Between(0, "most")]
 
@@ -245,14 +245,14 @@ class HighestOfOne(Highest):
         return evolve(s, differ=True)
 
 
-def test_the_highest_numbers_of_two_are_two_numbers() -> None:
+def test_two_maxima_are_not_assumed_to_be_equal() -> None:
     found = proved(Highest())
     assert {WELL_DEFINED, "all_have_seen_something"} <= found
     assert "nobody_differs" not in found
     assert "nobody_differs" in proved(HighestOfOne())
 
 
-# -- ways out of a deadlock -----------------------------------------------------------------------------
+# -- deadlocks --
 
 
 @frozen
@@ -271,11 +271,11 @@ class Stepwise(Model[Seen]):
         return evolve(s, differ=max(m.number for m in s.marks if m.node == n) >= 0)
 
 
-def test_a_step_that_raises_is_no_way_out() -> None:
+def test_a_step_that_raises_does_not_prevent_a_deadlock() -> None:
     assert proved(Stepwise()) == set()
 
 
-# -- integers by cases ------------------------------------------------------------------------------------
+# -- integers encoded by cases --
 
 Few = Annotated[int, Between(0, 2)]
 
@@ -317,6 +317,6 @@ class Adding(Model[Sums]):
         return s.large + s.small > s.large
 
 
-def test_a_small_number_can_be_added_to_any() -> None:
+def test_a_small_integer_can_be_added_to_an_unbounded_one() -> None:
     found = proved(Adding())
     assert {"the_sum_is_no_less", "the_sum_is_more"} & found == {"the_sum_is_no_less"}

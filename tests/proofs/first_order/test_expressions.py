@@ -38,7 +38,7 @@ STATES = 24
 
 
 def pinned(m: Evaluator, kind: FiniteType, value: Any, members: dict[Variable, int]) -> Value:
-    """A Python value as a symbolic one; adds a variable to `members` for each identity in it."""
+    """Convert a Python value to a symbolic one, and add a variable to `members` for each identity in it."""
     match kind:
         case SortType():
             variable = fresh(sort_of(kind))
@@ -118,7 +118,7 @@ EXACT = (
     "isinstance(self.queue(s.up, s.flag), tuple)",
     "isinstance(self.either(s.up, s.flag), frozenset)",
     "isinstance(self.counted(s.up), Bag)",
-    # A collection may be asked for a value of a wider type than its members have.
+    # A membership test may use a value of a wider type than the collection's members.
     "s.last in self.messages(self.every(Ping))",
     "s.leader in self.candidates(s.up)",
     "any(s.leader in self.candidates(q) and s.flag for q in majorities(self.every(Node)))",
@@ -183,7 +183,7 @@ REFUSED = (
 """Expressions that have none."""
 
 
-def test_what_is_easy_to_get_wrong_is_exact_or_refused(tmp_path: Path) -> None:
+def test_tricky_expressions_are_exact_or_refused(tmp_path: Path) -> None:
     comparison = OracleComparison((*EXACT, *REFUSED), tmp_path)
     assert comparison.differences(nodes=3, top=3) == set()
     assert tuple(comparison.questions) == EXACT

@@ -1,7 +1,7 @@
-"""Formulas for any size, written out at small sizes, against the prover for one size.
+"""Formulas for any size, grounded at small sizes, are compared with the fixed-size prover.
 
-Both are asked whether a step from a state of the invariant can violate each conjunct.  A formula that means something
-else than the spec, from which a wrong proof would come, gives another answer somewhere.
+Both decide, for each conjunct, whether a step from a state that satisfies the invariant can violate it. A formula
+that differs from the spec could yield a wrong proof, and shows up here as a different answer.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ CASES: list[tuple[str, dict[str, Any]]] = [
 
 
 def agree(model: Any, drop: frozenset[str] = frozenset()) -> None:
-    """Both ways have the same answers."""
+    """Assert that the grounded formulas and the fixed-size prover give the same answers."""
     both = BothWays(model, drop)
     expected, found = both.unrolled(), both.written_out()
     assert found == expected

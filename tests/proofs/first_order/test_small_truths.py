@@ -1,4 +1,4 @@
-"""What is true for the constants of a model, and false for others, is not proved for any size."""
+"""A claim that holds for a model's default constants but fails for others is not proved for any size."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.proofs.first_order.small_truths import FALSE_WITH, Node, Up
 
 
 def said(run: Callable[[], Result]) -> set[Evidence] | None:
-    """What is said of the claim, or else of deadlocks; None where something raises."""
+    """Return the evidence for the claims, or for deadlock freedom if there are none. Return None on a SpecError."""
     try:
         found = {one.name: one.verdict.evidence for one in run().properties}
     except SpecError:
@@ -26,12 +26,12 @@ def said(run: Callable[[], Result]) -> set[Evidence] | None:
 
 
 @pytest.mark.parametrize(("model", "constants"), FALSE_WITH, ids=[one.__name__ for one, _ in FALSE_WITH])
-def test_it_is_not_proved(
+def test_a_claim_that_holds_only_for_small_constants_is_not_proved(
     model: type[Any], constants: dict[str, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Searches are the oracle: they find nothing wrong with the constants of the model, and something with the others.
+    """Searches are the oracle: they pass with the default constants and fail with the others.
 
-    The cross-check and the small instances are off, so that only the encoding stands between the model and a proof.
+    The cross-check and the small instances are disabled, so only the encoding can prevent a wrong proof.
     """
     monkeypatch.setattr("checker.proofs.any_size.cross_check", lambda *_, **__: [])
     monkeypatch.setattr("checker.proofs.any_size.small_instances", lambda *_: [])
@@ -64,8 +64,8 @@ class Taken(Model[Up]):
 
 
 @pytest.mark.parametrize("any_size", [False, True])
-def test_a_property_with_the_name_of_a_claim_is_refused(any_size: bool) -> None:
-    """It would never be asked."""
+def test_a_property_with_a_reserved_name_is_refused(any_size: bool) -> None:
+    """The built-in claim of that name would hide the property, which would then never be checked."""
     with pytest.raises(SpecError) as caught:
         prove(Taken(), any_size=any_size)
     assert caught.value.problem.code == "prove/reserved-name"

@@ -1,6 +1,6 @@
-"""What is false for some size is never proved for any.
+"""A claim that is false for some size is never proved for any size.
 
-The prover for any size is asked alone here, without the prover for one size that `quorate prove` asks before it.
+These tests call the prover for any size directly, without the fixed-size prover that `quorate prove` runs first.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ STEPS = {
 
 
 def proved(model: Any, without: frozenset[str] = frozenset()) -> list[str]:
-    """What the prover for any size proves with little effort."""
+    """Return the claims that the prover for any size proves at low effort."""
     return induction(BothWays(model).claims, without).invariant
 
 
@@ -93,7 +93,7 @@ LEMMAS = [one.name for one in declare(find("two-phase-commit")()).lemmas]
 
 @pytest.mark.parametrize("lemma", LEMMAS)
 def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str) -> None:
-    """Each is needed for three resource managers, and so for any number."""
+    """Each lemma is needed for three resource managers, and therefore in a proof for any number."""
     model = find("two-phase-commit")()
     claims = BothWays(model).claims
     assert set(claims.pre_state) <= set(proved(model))
@@ -141,12 +141,12 @@ class FewGuests(Party):
 
 
 @pytest.mark.parametrize("model", [Party(), Party(guests=1), FewGuests()], ids=repr)
-def test_what_is_false_from_five_on_is_not_proved(model: Party) -> None:
+def test_a_claim_that_fails_from_size_five_is_not_proved(model: Party) -> None:
     assert proved(model) == [WELL_DEFINED]
 
 
 @pytest.mark.parametrize(("guests", "holds"), [(4, True), (5, False)])
-def test_written_out_it_is_false_from_five_on(guests: int, holds: bool) -> None:
-    """So it is not for want of effort that it is not proved."""
+def test_the_grounded_claim_fails_from_size_five(guests: int, holds: bool) -> None:
+    """This shows that the previous test does not pass merely for lack of solver effort."""
     found = BothWays(Party(guests=guests)).written_out()
     assert found["four_fit", "guest_enters"] is not holds

@@ -148,7 +148,7 @@ def test_a_reply_is_compared_with_the_size_of_a_set():
     assert result.verdict.evidence is Evidence.PROVED_ANY
 
 
-def test_a_service_brings_its_lemmas_for_each_field():
+def test_a_service_contributes_its_lemmas_for_each_field():
     result = prove(load("ids"), any_size=True, find_lemmas=False)
     assert result.verdict.evidence is Evidence.PROVED_ANY
     assert {"orders_issued_are_past", "invoices_issued_are_past"} <= set(result.proof.invariant)

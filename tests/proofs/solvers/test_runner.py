@@ -1,4 +1,4 @@
-"""A second solver on systems that set no limit of memory: it answers, and says that it had none."""
+"""Where the system cannot limit memory, the second solver still answers, and reports that it had no limit."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ KINDS = {
 
 
 def pretend(source: str, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Have the processes that start from now on find this module `resource`."""
+    """Make new processes import a fake `resource` module with this source."""
     (folder / "resource.py").write_text(source)
     monkeypatch.setenv("PYTHONPATH", os.pathsep.join([str(folder), os.environ.get("PYTHONPATH", "")]))
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_solver_answers_without_a_limit_of_memory(
+def test_a_solver_answers_without_a_memory_limit(
     kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As on macOS, in some containers, and on Windows."""
+    """This happens on macOS, on Windows and in some containers."""
     source, why = KINDS[kind]
     pretend(source, tmp_path, monkeypatch)
     file = tmp_path / "false.smt2"
@@ -50,15 +50,15 @@ def test_a_solver_answers_without_a_limit_of_memory(
     assert "\t" not in answer.version
 
 
-def test_where_there_are_limits_nothing_is_said(tmp_path: Path) -> None:
-    """Which is what most systems have."""
+def test_there_is_no_note_if_the_memory_limit_works(tmp_path: Path) -> None:
     file = tmp_path / "false.smt2"
     file.write_text("(set-logic QF_UF)\n(assert false)\n(check-sat)\n")
     assert recheck(file, "z3").unlimited == ""
 
 
-def test_a_proof_goes_on_with_a_note(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Both solvers agree, and the reader knows that one had no limit."""
+def test_a_proof_without_a_memory_limit_continues_with_a_note(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     pytest.importorskip("cvc5")
     pretend(KINDS["macOS"][0], tmp_path, monkeypatch)
     found = prove(RingWithLemma(), method="induction", recheck=True)
@@ -68,8 +68,8 @@ def test_a_proof_goes_on_with_a_note(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert all(len(each.solvers) != 1 for each in found.proof.obligations)
 
 
-def test_a_solver_takes_a_smaller_stack_where_there_is_no_room(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As with `ulimit -v`; and the size for other threads is what it was."""
+def test_a_solver_thread_falls_back_to_a_smaller_stack(monkeypatch: pytest.MonkeyPatch) -> None:
+    """This is needed under `ulimit -v`. The stack size for other threads is restored afterwards."""
     start, tried = threading.Thread.start, []
 
     def limited(thread: threading.Thread) -> None:

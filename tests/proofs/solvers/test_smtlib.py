@@ -1,4 +1,4 @@
-"""Queries as SMT-LIB text, and what other solvers in other processes say to them."""
+"""Formatting queries as SMT-LIB, and rechecking them with solvers in other processes."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ WEIRD = [
 
 
 def test_the_text_is_readable_and_in_order() -> None:
-    """Comments, names of variables and of literals, gates after what they are made of."""
+    """The text keeps comments and names, and defines each gate after its inputs."""
     circuit = Circuit()
     a, b = circuit.variable("phase[a]@0"), circuit.variable("b")
     both = circuit.both(a, -b)
@@ -55,8 +55,8 @@ def test_the_text_is_readable_and_in_order() -> None:
     assert text == SMALL
 
 
-def test_no_two_names_become_one() -> None:
-    """Neither those of variables, nor those given to literals, nor those of gates."""
+def test_escaped_names_stay_distinct() -> None:
+    """This covers the names of variables, literals and gates."""
     circuit = Circuit()
     variables = [circuit.variable(name) for name in WEIRD]
     text = format_smtlib(circuit, [circuit.any(variables)], names={variables[0]: "x", -variables[1]: "and"})
@@ -68,7 +68,7 @@ def test_no_two_names_become_one() -> None:
 
 @pytest.mark.parametrize("solver", ["cvc5", "z3"])
 def test_both_solvers_read_weird_names(solver: rechecking.SolverName, tmp_path: Path) -> None:
-    """Words of the language, quotes, bars, backslashes, other alphabets, control characters."""
+    """The names include SMT-LIB keywords, quotes, bars, backslashes, other alphabets and control characters."""
     circuit = Circuit()
     variables = [circuit.variable(name) for name in WEIRD]
     file = tmp_path / "weird.smt2"
@@ -87,10 +87,10 @@ LITS = st.lists(st.tuples(st.integers(0, 2), *[st.integers(0, 99)] * 3), min_siz
 
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(LITS, st.lists(st.integers(0, 99), min_size=1, max_size=4))
-def test_the_text_means_what_the_circuit_means(
+def test_the_text_is_equisatisfiable_with_the_circuit(
     recipe: list[tuple[int, int, int, int]], picks: list[int]
 ) -> None:
-    """Z3 and cvc5 say to the text what Z3 says to the circuit."""
+    """Z3 and cvc5 give the same answer for the text as Z3 gives for the circuit."""
     circuit = Circuit()
     lits: list[Lit] = [circuit.variable(f"v{i}") for i in range(4)]
     for kind, *places in recipe:
@@ -109,8 +109,9 @@ def test_the_text_means_what_the_circuit_means(
 
 
 @pytest.mark.parametrize("solver", ["cvc5", "z3"])
-def test_a_limit_gives_unknown_and_nonsense_an_error(solver: rechecking.SolverName, tmp_path: Path) -> None:
-    """The other process may hang, die or refuse: this one says so."""
+def test_a_resource_limit_gives_unknown_and_invalid_input_gives_an_error(
+    solver: rechecking.SolverName, tmp_path: Path
+) -> None:
     circuit = Circuit()
     sits = [[circuit.variable(f"{i} in {j}") for j in range(13)] for i in range(14)]
     hard = [circuit.any(row) for row in sits]
@@ -129,8 +130,7 @@ def test_a_limit_gives_unknown_and_nonsense_an_error(solver: rechecking.SolverNa
             recheck(file, solver)
 
 
-def test_constants_alone_are_a_query_too() -> None:
-    """An assertion that folded to a constant is still a text with an answer."""
+def test_a_constant_assertion_is_a_valid_query() -> None:
     texts = [format_smtlib(Circuit(), [TRUE]), format_smtlib(Circuit(), [FALSE])]
     assert [[answer(text, 0) for _, answer in SOLVERS.values()] for text in texts] == [
         ["sat"] * 2,
@@ -138,8 +138,7 @@ def test_constants_alone_are_a_query_too() -> None:
     ]
 
 
-def test_a_missing_solver_is_told_with_the_remedy(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What to install stands in the message."""
+def test_the_error_for_a_missing_solver_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None)
     with pytest.raises(CallError) as raised:
         require_solver("cvc5")

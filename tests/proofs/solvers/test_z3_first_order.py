@@ -1,4 +1,4 @@
-"""Z3 on first-order formulas: questions that are open together, their ends, and what they cost the process."""
+"""First-order queries to Z3: concurrency, cancellation and resource use."""
 
 from __future__ import annotations
 
@@ -35,14 +35,14 @@ PIGEONS = "\n".join(
 
 
 def printed(program: str) -> str:
-    """What a new Python process prints."""
+    """Run a program in a new Python process and return its output."""
     return subprocess.run(
         [sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=True
     ).stdout
 
 
-def test_open_questions_have_answers_of_their_own() -> None:
-    """In whichever order they are taken."""
+def test_concurrent_queries_have_independent_answers() -> None:
+    """The answers may be collected in any order."""
     refuted, possible = (
         FirstOrderQuery(TRUTHS, ["a", "b"], steps=STEPS),
         FirstOrderQuery(TRUTHS, ["b"], steps=STEPS),
@@ -52,7 +52,7 @@ def test_open_questions_have_answers_of_their_own() -> None:
     assert (answer.status, answer.core) == ("unsat", {"a"})
 
 
-def test_closing_ends_the_work_on_that_question_alone() -> None:
+def test_closing_a_query_cancels_only_that_query() -> None:
     before = set(threading.enumerate())
     endless, other = FirstOrderQuery(PIGEONS, steps=NO_LIMIT), FirstOrderQuery(TRUTHS, ["a"], steps=STEPS)
     endless.close()
@@ -64,13 +64,13 @@ def test_closing_ends_the_work_on_that_question_alone() -> None:
         endless.answer()
 
 
-def test_steps_and_a_request_to_stop_end_a_question() -> None:
+def test_a_step_limit_or_an_interrupt_ends_a_query() -> None:
     assert FirstOrderQuery(PIGEONS, steps=STEPS).answer().status == "unknown"
     answer = FirstOrderQuery(PIGEONS, steps=NO_LIMIT, stopped=lambda: True).answer()
     assert (answer.status, answer.reason) == ("unknown", "interrupted")
 
 
-def test_a_text_with_a_mistake_refutes_nothing() -> None:
+def test_a_malformed_query_is_unknown() -> None:
     answer = FirstOrderQuery("(assert false) (assert undeclared)", steps=STEPS).answer()
     assert (answer.status, answer.reason.startswith("Z3 gave up")) == ("unknown", True)
 
@@ -87,8 +87,8 @@ print((resource.getrusage(resource.RUSAGE_SELF).ru_minflt - before) // 20)
 
 
 @pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="it is about the allocator of glibc")
-def test_a_question_uses_the_memory_of_the_one_before() -> None:
-    """New memory for a context is four thousand page faults."""
+def test_a_query_reuses_the_memory_of_the_previous_one() -> None:
+    """Fresh memory for a Z3 context costs about four thousand page faults."""
     assert int(printed(FAULTS)) < 1000
 
 

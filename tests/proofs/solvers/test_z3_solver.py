@@ -1,4 +1,4 @@
-"""Z3 on circuits: its answers against all assignments, and what ends a check as unknown."""
+"""Z3 on circuits: its answers agree with brute force, and limits end a check as unknown."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ VARIABLES = 5
 
 
 def pigeonhole(pigeons: int, holes: int) -> tuple[Circuit, list[Lit]]:
-    """Each pigeon in some hole, no two in one: hard to refute with one hole too few."""
+    """Build the pigeonhole problem, which is hard to refute with one hole too few."""
     circuit = Circuit()
     sits = [[circuit.variable(f"{i} in {j}") for j in range(holes)] for i in range(pigeons)]
     placed = [circuit.any(row) for row in sits]
@@ -30,14 +30,14 @@ def pigeonhole(pigeons: int, holes: int) -> tuple[Circuit, list[Lit]]:
 
 
 def grow(circuit: Circuit, lits: list[Lit], recipe: list[tuple[int, int, int, int]]) -> None:
-    """More literals, each of up to three of those there are."""
+    """Extend `lits` with gates that each combine up to three existing literals."""
     for kind, *places in recipe:
         a, b, c = (lits[place % len(lits)] * (-1 if place % 2 else 1) for place in places)
         lits.append([circuit.both, circuit.same][kind](a, b) if kind < 2 else circuit.ite(a, b, c))
 
 
 def satisfiable(circuit: Circuit, lits: list[Lit]) -> bool:
-    """By trying all assignments."""
+    """Decide satisfiability by trying every assignment."""
     numbers = sorted(circuit.names)
     return any(
         all(holds(circuit.evaluate(dict(zip(numbers, chosen, strict=True)), lits), lit) for lit in lits)
@@ -51,10 +51,10 @@ PICKS = st.lists(st.integers(-200, 200), max_size=4)
 
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(RECIPE, PICKS, PICKS), min_size=1, max_size=4), st.integers(0, 9))
-def test_answers_agree_with_all_assignments_while_the_circuit_grows(
+def test_answers_agree_with_brute_force_while_the_circuit_grows(
     rounds: list[tuple[list[tuple[int, int, int, int]], list[int], list[int]]], seed: int
 ) -> None:
-    """Satisfiable or not as brute force says, with assignments that satisfy and cores that do not."""
+    """Each returned assignment satisfies the query, and each unsat core is unsatisfiable."""
     circuit = Circuit()
     lits: list[Lit] = [TRUE, *(circuit.variable(f"v{i}") for i in range(VARIABLES))]
     required: list[Lit] = []
@@ -79,8 +79,8 @@ def test_answers_agree_with_all_assignments_while_the_circuit_grows(
                 assert not satisfiable(circuit, [*required, *answer.core])
 
 
-def test_a_core_leaves_out_what_has_no_part_in_it() -> None:
-    """Of a hundred assumptions, two contradict what is required."""
+def test_an_unsat_core_omits_irrelevant_assumptions() -> None:
+    """Only two of about a hundred assumptions contradict the assertion."""
     circuit = Circuit()
     variables = [circuit.variable(f"v{i}") for i in range(100)]
     gate = circuit.both(variables[3], variables[4])
@@ -90,8 +90,7 @@ def test_a_core_leaves_out_what_has_no_part_in_it() -> None:
     assert (answer.status, sorted(answer.core)) == ("unsat", sorted([gate, variables[7]]))
 
 
-def test_what_is_required_alone_can_be_impossible() -> None:
-    """Then no assumption is in the core."""
+def test_the_core_is_empty_if_the_assertions_alone_are_unsatisfiable() -> None:
     circuit = Circuit()
     one, other = circuit.variable("one"), circuit.variable("other")
     with Z3Solver(circuit) as solver:
@@ -100,8 +99,8 @@ def test_what_is_required_alone_can_be_impossible() -> None:
         assert (solver.check([other]).status, solver.check([other]).core) == ("unsat", ())
 
 
-def test_constants_are_assumed_like_all_others() -> None:
-    """TRUE adds nothing, FALSE is a core of its own."""
+def test_constants_can_be_assumptions() -> None:
+    """TRUE has no effect, and FALSE is a core by itself."""
     circuit = Circuit()
     with Z3Solver(circuit) as solver:
         assert solver.check([TRUE]).status == "sat"
@@ -110,8 +109,7 @@ def test_constants_are_assumed_like_all_others() -> None:
         assert solver.check([TRUE]).status == "unsat"
 
 
-def test_a_timeout_is_unknown_and_the_solver_goes_on() -> None:
-    """A hard question ends in time, and the same solver then answers an easy one."""
+def test_a_timeout_is_unknown_and_the_solver_stays_usable() -> None:
     circuit, required = pigeonhole(14, 13)
     with Z3Solver(circuit) as solver:
         for lit in required[:-1]:
@@ -122,7 +120,7 @@ def test_a_timeout_is_unknown_and_the_solver_goes_on() -> None:
         assert solver.check([-required[0]]).core == (-required[0],)
 
 
-def test_too_little_memory_is_unknown_and_leaves_other_solvers_alone() -> None:
+def test_a_memory_limit_is_unknown_and_does_not_affect_other_solvers() -> None:
     """The limit ends the check, not the process."""
     circuit, required = pigeonhole(30, 29)
     with Z3Solver(circuit, memory_mb=1) as solver, Z3Solver(circuit) as other:
@@ -134,8 +132,7 @@ def test_too_little_memory_is_unknown_and_leaves_other_solvers_alone() -> None:
         assert other.check().status == "sat"
 
 
-def test_a_hook_stops_a_check() -> None:
-    """Whatever asks to stop is heard within a second or two."""
+def test_the_stop_callback_interrupts_a_check() -> None:
     circuit, required = pigeonhole(14, 13)
     begun = time.monotonic()
     with Z3Solver(circuit, stopped=lambda: time.monotonic() > begun + 0.2) as solver:
@@ -147,10 +144,8 @@ def test_a_hook_stops_a_check() -> None:
 
 @pytest.mark.skipif(not hasattr(signal, "pthread_kill"), reason="sends itself a signal")
 def test_ctrl_c_ends_a_check_as_keyboard_interrupt() -> None:
-    """It is not swallowed by Z3, and the solver can be used afterwards."""
-    signal.signal(
-        signal.SIGINT, signal.default_int_handler
-    )  # a shell lets what runs in the background ignore it
+    """Z3 does not swallow the signal, and the solver can be used afterwards."""
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # background jobs inherit an ignored SIGINT
     circuit, required = pigeonhole(14, 13)
     with Z3Solver(circuit) as solver:
         for lit in required[:-1]:
@@ -162,7 +157,7 @@ def test_ctrl_c_ends_a_check_as_keyboard_interrupt() -> None:
 
 
 def test_every_seed_gives_the_same_verdict_and_one_seed_the_same_assignment() -> None:
-    """Seeds change the way, not the answer; some of them change the assignment."""
+    """Different seeds may give different assignments."""
     circuit, required = pigeonhole(7, 9)
 
     def assignment(seed: int) -> tuple[tuple[int, bool], ...]:
@@ -178,7 +173,7 @@ def test_every_seed_gives_the_same_verdict_and_one_seed_the_same_assignment() ->
 
 
 def test_formulas_may_be_deep() -> None:
-    """A hundred thousand gates, one in the other, do not exhaust a stack."""
+    """A hundred thousand nested gates do not overflow the stack."""
     circuit = Circuit()
     first = last = circuit.variable("first")
     for number in range(50_000):
@@ -188,8 +183,7 @@ def test_formulas_may_be_deep() -> None:
         assert solver.check(timeout_s=60).status == "sat"
 
 
-def test_hundreds_of_solvers_leave_no_memory_behind() -> None:
-    """A closed solver gives back what it held."""
+def test_closed_solvers_leak_no_memory() -> None:
     circuit, required = pigeonhole(12, 12)
 
     def use(count: int) -> int:
@@ -205,8 +199,7 @@ def test_hundreds_of_solvers_leave_no_memory_behind() -> None:
     assert use(80) - before < 20_000_000
 
 
-def test_a_closed_solver_is_not_asked() -> None:
-    """That is our own fault, and said to be."""
+def test_using_a_closed_solver_is_an_internal_error() -> None:
     solver = Z3Solver(Circuit())
     solver.close()
     with pytest.raises(InternalError):

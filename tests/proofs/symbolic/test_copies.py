@@ -1,4 +1,4 @@
-"""Bags made of every copy in other bags: copies that are all made alike are counted, not made one by one."""
+"""Bag comprehensions over the copies in other bags: identical copies are counted, not enumerated."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ X, Y, Z, COPY = (Local(name, type=INT) for name in "xyzi")
 
 
 def copies(name: str, item: Expr, bag: Expr, low: int = 0, step: int = 1) -> For:
-    """A range over the copies of an item in a bag."""
+    """Return a loop over the copies of an item in a bag."""
     high = nodes.CountOf(bag, item, type=INT)
     return For(name, nodes.Range(number(low), high, step, type=ANY_SEQ))
 
@@ -76,14 +76,14 @@ BAGS: dict[str, FiniteType] = {
 
 
 def numbers_in(node: nodes.Comprehension) -> list[str]:
-    """The names of what is counted."""
+    """Return the names of the loop variables that are replaced by counts."""
     return collapse_copy_loops(node)[1]
 
 
 @pytest.mark.parametrize("bag", BAGS)
 @pytest.mark.parametrize("case", COUNTED)
-def test_copies_that_are_made_alike_are_counted(case: str, bag: str) -> None:
-    """However many there can be; and what is stuck for none of them is not stuck."""
+def test_identical_copies_are_counted(case: str, bag: str) -> None:
+    """This works for any number of copies. An expression that is evaluated for no copy cannot get stuck."""
     node = COUNTED[case]
     assert numbers_in(node) == [q.name for q in node.qualifiers if isinstance(q, For) and q.name in "ij"]
     agree(node, {"one": BAGS[bag], "other": BAGS[bag]}, 60)
@@ -91,15 +91,15 @@ def test_copies_that_are_made_alike_are_counted(case: str, bag: str) -> None:
 
 @pytest.mark.parametrize("bag", ["few", "symbolic"])
 @pytest.mark.parametrize("case", NAMED)
-def test_copies_that_differ_are_made_one_by_one(case: str, bag: str) -> None:
-    """What uses the number of a copy gets it."""
+def test_copies_that_differ_are_enumerated(case: str, bag: str) -> None:
+    """An expression that reads the index of a copy gets the right index."""
     assert numbers_in(NAMED[case]) == []
     agree(NAMED[case], {"one": BAGS[bag], "other": BAGS[bag]}, 60)
 
 
 @pytest.mark.parametrize("case", NAMED)
 def test_too_many_copies_that_differ_are_refused(case: str) -> None:
-    """They would have to be made one by one."""
+    """They would have to be enumerated."""
     circuit = Circuit(200_000)
     one, _ = fresh(circuit, BAGS["many"], "one")
     with pytest.raises(TooLarge, match="a bound of a range has more than 64 possible values"):

@@ -1,4 +1,4 @@
-"""Symbolic integers against Python's: by cases, by bits, and mixed; what folds, how wide, how many gates."""
+"""Symbolic integers agree with Python's, encoded by cases, by bits or both. Also tests folding, widths and gate counts."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ Known = dict[int, bool]
 
 
 def by_cases(c: Circuit, values: Iterable[int], name: str) -> Cases:
-    """One variable for each value."""
+    """Return an integer with one variable for each value."""
     return Cases({value: c.variable(f"{name} = {value}") for value in values})
 
 
 def by_bits(c: Circuit, size: int, name: str) -> Bits:
-    """One variable for each bit."""
+    """Return an integer with one variable for each bit."""
     return Bits(tuple(c.variable(f"{name} bit {place}") for place in range(size)))
 
 
@@ -35,7 +35,7 @@ def lits_of(number: Number) -> tuple[Lit, ...]:
 
 
 def set_to(number: Number, value: int) -> Known:
-    """The variables of a number, for it to be a value."""
+    """Return the assignment that gives a symbolic integer this value."""
     if isinstance(number, Cases):
         wanted = {lit: case == value for case, lit in number.cases.items()}
     else:
@@ -52,7 +52,7 @@ def truth_of(c: Circuit, known: Mapping[int, bool], lit: Lit) -> bool:
 
 
 def range_of(number: Number) -> list[int]:
-    """Every integer that a number of variables can be."""
+    """Return every value that a symbolic integer can take."""
     if isinstance(number, Cases):
         return list(number.cases)
     half = 1 << (len(number.bits) - 1)
@@ -98,7 +98,7 @@ def small_pair(left: str, right: str) -> tuple[Circuit, Number, Number]:
 
 
 def choices(a: Number, b: Number) -> list[tuple[int, int, Known]]:
-    """Every pair of values of two numbers, and the variables for it."""
+    """Return every pair of values of two symbolic integers, each with its assignment."""
     first = [-3] if lits_of(a) == (TRUE,) else natural(a)
     second = [-3] if lits_of(b) == (TRUE,) else natural(b)
     return [(x, y, set_to(a, x) | set_to(b, y)) for x in first for y in second]
@@ -113,8 +113,8 @@ def natural(number: Number) -> list[int]:
 
 @pytest.mark.parametrize("name", TOTAL)
 @pytest.mark.parametrize(("left", "right"), PAIRS)
-def test_every_pair_of_small_integers_gives_what_python_gives(left: str, right: str, name: str) -> None:
-    """By cases, by bits, with gaps, known, or one of each."""
+def test_arithmetic_on_small_integers_agrees_with_python(left: str, right: str, name: str) -> None:
+    """Each operand is encoded by cases (with or without gaps), by bits, or as a constant."""
     symbolic, meant = TOTAL[name]
     c, a, b = small_pair(left, right)
     result = symbolic(c, a, b)
@@ -124,8 +124,7 @@ def test_every_pair_of_small_integers_gives_what_python_gives(left: str, right: 
 
 @pytest.mark.parametrize("name", TRUTHS)
 @pytest.mark.parametrize(("left", "right"), PAIRS)
-def test_every_pair_of_small_integers_compares_as_in_python(left: str, right: str, name: str) -> None:
-    """A comparison of every two values, however each is written."""
+def test_comparisons_of_small_integers_agree_with_python(left: str, right: str, name: str) -> None:
     symbolic, meant = TRUTHS[name]
     c, a, b = small_pair(left, right)
     lit = symbolic(c, a, b)
@@ -137,8 +136,8 @@ def test_every_pair_of_small_integers_compares_as_in_python(left: str, right: st
     ("name", "left", "right"),
     [(name, *pair) for name in PARTIAL for pair in PAIRS if name != "power" or pair[1] in WITH_CASES],
 )
-def test_what_can_be_stuck_is_stuck_where_python_raises(name: str, left: str, right: str) -> None:
-    """Quotients round down, remainders have the divisor's sign; 0 and negative exponents are stuck."""
+def test_partial_operations_are_stuck_exactly_where_python_raises(name: str, left: str, right: str) -> None:
+    """Quotients round down and remainders have the divisor's sign. Zero divisors and negative exponents are stuck."""
     symbolic, meant, refuses = PARTIAL[name]
     c, a, b = small_pair(left, right)
     result, stuck = symbolic(c, a, b)
@@ -158,8 +157,8 @@ def test_what_can_be_stuck_is_stuck_where_python_raises(name: str, left: str, ri
         if name != "power" or kind in WITH_CASES
     ],
 )
-def test_an_integer_with_itself_is_paired_with_the_same_value(name: str, kind: str) -> None:
-    """`x - x` and the like, where operands cannot differ."""
+def test_an_operation_may_have_the_same_operand_twice(name: str, kind: str) -> None:
+    """In `x - x`, for example, both operands always have the same value."""
     c = Circuit()
     a = SMALL[kind](c, "a")
     for x, _, known in choices(a, integers.constant(-3)):
@@ -179,8 +178,8 @@ def test_an_integer_with_itself_is_paired_with_the_same_value(name: str, kind: s
     ("low", "high"), [(-2, 3), (None, 1), (-1, None), (None, None), (3, 2), (-90, 90), (8, 9)]
 )
 @pytest.mark.parametrize("kind", SMALL)
-def test_between_asks_both_ends_and_both_belong(kind: str, low: int | None, high: int | None) -> None:
-    """Each end may be missing, and may lie outside of what the number can be."""
+def test_between_includes_both_ends(kind: str, low: int | None, high: int | None) -> None:
+    """Either end may be missing, or outside the range of the integer."""
     c = Circuit()
     a = SMALL[kind](c, "a")
     lit = integers.between(c, a, low, high)
@@ -191,7 +190,7 @@ def test_between_asks_both_ends_and_both_belong(kind: str, low: int | None, high
 @pytest.mark.parametrize(("low", "high"), [(-3, 3), (0, 12), (-40, -4), (2, 2), (3, 2)])
 @pytest.mark.parametrize("kind", SMALL)
 def test_cases_of_gives_each_index_its_condition(kind: str, low: int, high: int) -> None:
-    """All indices of the range are there; the one that holds is the number, if it lies in the range."""
+    """Every index in the range has a condition, which holds exactly if the integer equals that index."""
     c = Circuit()
     a = SMALL[kind](c, "a")
     found = integers.cases_of(c, a, low, high)
@@ -201,8 +200,7 @@ def test_cases_of_gives_each_index_its_condition(kind: str, low: int, high: int)
 
 
 @pytest.mark.parametrize("kind", SMALL)
-def test_the_bits_of_a_number_are_the_same_number(kind: str) -> None:
-    """Whatever it was written as before."""
+def test_conversion_to_bits_keeps_the_value(kind: str) -> None:
     c = Circuit()
     a = SMALL[kind](c, "a")
     bits = integers.to_bits(c, a)
@@ -211,12 +209,11 @@ def test_the_bits_of_a_number_are_the_same_number(kind: str) -> None:
     assert actual == {x: x for x in actual}
 
 
-# -- some of them, several, one of them -----------------------------------------------------------
+# -- sums, counts and selection --
 
 
 @pytest.mark.parametrize("kinds", list(product(["cases", "gaps", "bits", "two"], repeat=3)))
-def test_several_numbers_with_conditions(kinds: Sequence[str]) -> None:
-    """The sum of those that are present, the extremes of all, and the one that is selected."""
+def test_conditional_sum_min_max_and_select(kinds: Sequence[str]) -> None:
     c, random = Circuit(), Random(4)
     numbers = [SMALL[kind](c, name) for kind, name in zip(kinds, "abd", strict=True)]
     p, q = c.variable("p"), c.variable("q")
@@ -247,8 +244,8 @@ def test_several_numbers_with_conditions(kinds: Sequence[str]) -> None:
         }
 
 
-def test_what_is_absent_adds_nothing_whatever_it_says() -> None:
-    """A number without a meaning, none of whose cases holds, may stand where nothing is present."""
+def test_an_absent_term_adds_nothing_to_a_total() -> None:
+    """An absent term may even be invalid, for example an integer none of whose cases holds."""
     c = Circuit()
     p = c.variable("p")
     strange = by_cases(c, [3, 4], "a")
@@ -259,8 +256,8 @@ def test_what_is_absent_adds_nothing_whatever_it_says() -> None:
 
 
 @pytest.mark.parametrize("size", [0, 1, 2, 5, 63, 64, 100])
-def test_count_says_how_many_hold(size: int) -> None:
-    """By cases while there are up to 64 answers, by bits beyond; what is known is counted at once."""
+def test_count_returns_the_number_of_true_literals(size: int) -> None:
+    """The result is encoded by cases if it has at most 64 possible values, and otherwise by bits."""
     c, random = Circuit(), Random(size)
     lits = [c.variable(str(place)) * random.choice([1, -1]) for place in range(size)]
     result = integers.count(c, [*lits, TRUE, FALSE, TRUE])
@@ -270,15 +267,15 @@ def test_count_says_how_many_hold(size: int) -> None:
         assert value_of(c, known, result) == 2 + sum(known[abs(lit)] == (lit > 0) for lit in lits)
 
 
-def test_count_counts_what_is_there_twice_twice() -> None:
-    """A list, not a set; a condition and its negation count one."""
+def test_count_includes_duplicate_literals() -> None:
+    """A repeated literal counts twice. A literal and its negation together count once."""
     c = Circuit()
     p = c.variable("p")
     assert [value_of(c, {p: here}, integers.count(c, [p, p, -p])) for here in (False, True)] == [1, 2]
 
 
 def test_the_total_of_many_small_numbers() -> None:
-    """By bits as well as by cases: seven of up to 9, and seventy of up to 9."""
+    """Seven terms of up to 9 are summed by cases, and seventy by bits."""
     for many in (7, 70):
         c, random = Circuit(), Random(many)
         parts = [(c.variable(f"p{i}"), by_cases(c, range(10), f"n{i}")) for i in range(many)]
@@ -297,8 +294,10 @@ def test_the_total_of_many_small_numbers() -> None:
 @pytest.mark.parametrize(
     ("always", "sometimes", "size"), [(-9, (1, 3), 5), (7, (-3, -1), 4), (8, (-3, -1), 5)]
 )
-def test_a_total_has_room_for_what_is_absent(always: int, sometimes: tuple[int, int], size: int) -> None:
-    """Just enough: the part that may be absent would otherwise keep the sum within fewer bits."""
+def test_a_total_is_wide_enough_when_a_term_is_absent(
+    always: int, sometimes: tuple[int, int], size: int
+) -> None:
+    """The sum needs more bits without the optional term than with it, and gets exactly that many."""
     c = Circuit()
     p, x = c.variable("p"), c.variable("x")
     part = Bits((TRUE, x, *([FALSE] if sometimes[0] > 0 else [TRUE])))
@@ -311,15 +310,14 @@ def test_a_total_has_room_for_what_is_absent(always: int, sometimes: tuple[int, 
     assert len(lits_of(result)) == size
 
 
-def test_the_total_of_nothing_is_0() -> None:
-    """Of no parts, and of parts that are never present."""
+def test_an_empty_total_is_0() -> None:
+    """So is a total whose terms are never present."""
     c = Circuit()
     assert integers.total(c, []) == integers.constant(0)
     assert integers.total(c, [(FALSE, by_bits(c, 3, "a"))]) == integers.constant(0)
 
 
-def test_no_number_has_no_extreme() -> None:
-    """The caller's fault, which is ours."""
+def test_the_minimum_of_an_empty_list_is_an_internal_error() -> None:
     with pytest.raises(InternalError, match="min of an empty list"):
         integers.extreme(Circuit(), "min", [])
 
@@ -329,7 +327,7 @@ def test_no_number_has_no_extreme() -> None:
 
 @st.composite
 def numbers(draw: st.DrawFn) -> tuple[int, int, int, bool]:
-    """A range, a value in it, and whether to ask for bits."""
+    """Draw a range, a value in it, and whether to encode it by bits."""
     low = draw(st.integers(-5_000, 5_000))
     high = low + draw(st.one_of(st.integers(0, 70), st.integers(0, 9_000)))
     return low, high, draw(st.integers(low, high)), draw(st.booleans())
@@ -337,8 +335,7 @@ def numbers(draw: st.DrawFn) -> tuple[int, int, int, bool]:
 
 @settings(max_examples=150, deadline=None)
 @given(numbers(), numbers())
-def test_large_integers_give_what_python_gives(left: Any, right: Any) -> None:
-    """Fresh variables of any range; validity holds; all operations at once."""
+def test_arithmetic_on_large_integers_agrees_with_python(left: Any, right: Any) -> None:
     c, known, operands = Circuit(), {}, []
     for place, (low, high, value, bits) in enumerate((left, right)):
         number, valid = integers.fresh(c, low, high, f"n{place}")
@@ -361,7 +358,7 @@ def test_large_integers_give_what_python_gives(left: Any, right: Any) -> None:
 @settings(max_examples=40, deadline=None)
 @given(numbers(), st.integers(-2, 9), st.integers(0, 3))
 def test_large_powers(base: Any, low: int, more: int) -> None:
-    """The base may have bits, the exponent has cases."""
+    """The base may be encoded by bits. The exponent is encoded by cases."""
     c = Circuit()
     left, _ = integers.fresh(c, base[0], base[1], "a")
     right, _ = integers.fresh(c, low, low + more, "b")
@@ -383,28 +380,27 @@ def test_large_powers(base: Any, low: int, more: int) -> None:
     ],
 )
 def test_absurd_powers_are_too_large(base: Number, exponent: Number, message: str) -> None:
-    """They raise before they are built, in no time."""
+    """TooLarge is raised before the circuit is built."""
     c = Circuit()
     by_bits(c, 2, "b")
     with pytest.raises(TooLarge, match=message):
         integers.power(c, base, exponent)
 
 
-def test_a_product_that_grows_without_end_is_too_large() -> None:
-    """Squaring again and again ends with an error, not with a wrong number."""
+def test_a_product_with_too_many_bits_is_too_large() -> None:
+    """The result is an error, not a truncated number."""
     c = Circuit(limit=500_000)
     number: Number = Bits((*[FALSE] * 600, *by_bits(c, 2, "a").bits))
     with pytest.raises(TooLarge, match="an integer has more than 1,024 bits"):
         integers.multiply(c, number, number)
 
 
-# -- how a result is written ----------------------------------------------------------------------
+# -- the encoding of results --
 
 
 @pytest.mark.parametrize("name", TOTAL)
 @pytest.mark.parametrize(("left", "right"), PAIRS)
-def test_bits_are_as_many_as_the_results_need(left: str, right: str, name: str) -> None:
-    """Never fewer than the extremes need, and for what is linear or multiplied never more."""
+def test_results_have_exactly_the_bits_that_their_range_needs(left: str, right: str, name: str) -> None:
     symbolic, meant = TOTAL[name]
     c, a, b = small_pair(left, right)
     result = integers.to_bits(c, symbolic(c, a, b))
@@ -427,7 +423,6 @@ def test_bits_are_as_many_as_the_results_need(left: str, right: str, name: str) 
     ],
 )
 def test_quotients_and_remainders_have_the_bits_that_they_need(dividends: Any, divisors: Any) -> None:
-    """As many as the widest one has that can come out."""
     c = Circuit()
     a, b = (integers.fresh(c, *ends, name)[0] for ends, name in ((dividends, "a"), (divisors, "b")))
     a = integers.to_bits(c, a)
@@ -446,8 +441,7 @@ def test_quotients_and_remainders_have_the_bits_that_they_need(dividends: Any, d
 @pytest.mark.parametrize(
     ("many", "other", "kept"), [(33, 32, True), (33, 33, False), (64, 1, True), (65, 1, False)]
 )
-def test_a_sum_of_more_than_64_cases_has_bits(many: int, other: int, kept: bool) -> None:
-    """64 are still cases."""
+def test_a_sum_with_more_than_64_values_is_encoded_by_bits(many: int, other: int, kept: bool) -> None:
     c = Circuit()
     a, b = by_cases(c, range(many), "a"), by_cases(c, range(other), "b")
     for result in (integers.add(c, a, b), integers.total(c, [(TRUE, a), (TRUE, b)])):
@@ -455,8 +449,8 @@ def test_a_sum_of_more_than_64_cases_has_bits(many: int, other: int, kept: bool)
     assert isinstance(integers.select(c, [(c.variable("p"), a), (-c.size, b)]), Cases if many < 65 else Bits)
 
 
-def test_more_than_4096_pairs_have_bits() -> None:
-    """Though the results would be few."""
+def test_an_operation_on_more_than_4096_pairs_is_encoded_by_bits() -> None:
+    """This applies even if the result has few possible values."""
     c = Circuit()
     found = {
         (many, other): integers.modulo(
@@ -467,8 +461,8 @@ def test_more_than_4096_pairs_have_bits() -> None:
     assert [isinstance(result, Cases) for result in found.values()] == [True, True, False]
 
 
-def test_what_is_known_makes_no_gates() -> None:
-    """Operations on constants are constants, by bits as well."""
+def test_operations_on_constants_add_no_gates() -> None:
+    """This includes constants that are encoded by bits."""
     c = Circuit()
     a, b = integers.constant(13), Bits(bit_vectors.encode_constant(-4, 6))
     found = [
@@ -488,7 +482,7 @@ def test_what_is_known_makes_no_gates() -> None:
 
 
 def test_cases_that_never_hold_are_dropped() -> None:
-    """What is left over when one case remains is known."""
+    """An integer with only one remaining case is a constant."""
     c = Circuit()
     p, a = c.variable("p"), by_cases(c, [0, 5], "a")
     assert casewise.from_cases({1: FALSE, 2: p, 3: -p}) == Cases({2: p, 3: -p})
@@ -498,8 +492,8 @@ def test_cases_that_never_hold_are_dropped() -> None:
 
 
 @pytest.mark.parametrize(("left", "right"), list(product(WITH_CASES, repeat=2)))
-def test_no_two_cases_hold_at_once_even_of_what_has_no_meaning(left: str, right: str) -> None:
-    """Where no case of an operand holds, anything may come out, but not two integers."""
+def test_cases_stay_exclusive_even_for_invalid_operands(left: str, right: str) -> None:
+    """If no case of an operand holds, the result is arbitrary, but at most one of its cases holds."""
     c, a, b = small_pair(left, right)
     p, q = c.variable("p"), c.variable("q")
     results = [
@@ -524,8 +518,8 @@ def test_no_two_cases_hold_at_once_even_of_what_has_no_meaning(left: str, right:
                         assert sum(holds(values, lit) for lit in result.cases.values()) <= 1, (x, y)
 
 
-def test_comparisons_of_what_cannot_be_otherwise_are_known() -> None:
-    """Ranges that do not overlap, or touch, decide without a gate."""
+def test_comparisons_that_the_ranges_decide_are_constants() -> None:
+    """Ranges that are disjoint, or that only touch, need no gate."""
     c = Circuit()
     a, b = by_cases(c, [0, 4], "a"), by_cases(c, range(4, 8), "b")
     for low, high in ((a, b), (integers.to_bits(c, a), b), (a, integers.to_bits(c, b))):
@@ -542,7 +536,7 @@ def test_comparisons_of_what_cannot_be_otherwise_are_known() -> None:
 
 @pytest.mark.parametrize(("low", "high"), [(4, 4), (0, 1), (-1, 0), (0, 2), (-4, 4), (0, 9), (5, 4)])
 def test_fresh_cases_are_valid_exactly_once_for_each_integer(low: int, high: int) -> None:
-    """Each assignment that is valid is one integer, and each integer is one valid assignment."""
+    """Valid assignments correspond one to one to the integers in the range."""
     c = Circuit()
     number, valid = integers.fresh(c, low, high, "n")
     assert sorted(valid_values(c, number, valid)) == list(range(low, high + 1))
@@ -550,7 +544,7 @@ def test_fresh_cases_are_valid_exactly_once_for_each_integer(low: int, high: int
 
 @pytest.mark.parametrize(("low", "high"), [(0, 64), (0, 127), (-64, 0), (-70, 9), (1000, 1100), (-130, -60)])
 def test_fresh_bits_are_valid_exactly_once_for_each_integer(low: int, high: int) -> None:
-    """The same by bits."""
+    """Valid assignments correspond one to one to the integers in the range."""
     c = Circuit()
     number, valid = integers.fresh(c, low, high, "n")
     assert isinstance(number, Bits)
@@ -558,15 +552,15 @@ def test_fresh_bits_are_valid_exactly_once_for_each_integer(low: int, high: int)
 
 
 def valid_values(c: Circuit, number: Number, valid: Lit) -> list[int]:
-    """What the number is under each assignment of its variables that is valid."""
+    """Return the integer's value under each valid assignment of its variables."""
     assignments = [
         dict(zip(c.names, values, strict=True)) for values in product([False, True], repeat=len(c.names))
     ]
     return [value_of(c, known, number) for known in assignments if truth_of(c, known, valid)]
 
 
-def test_fresh_variables_have_the_names_of_what_they_say() -> None:
-    """One for each value, one for two values, none for one; bits where there are more than 64 values."""
+def test_fresh_variables_are_named_after_their_value_or_bit() -> None:
+    """One value needs no variable, two need one, up to 64 need one each, and more are encoded by bits."""
     expected = {
         (4, 4): [],
         (3, 4): ["n = 4"],
@@ -584,15 +578,15 @@ def test_fresh_variables_have_the_names_of_what_they_say() -> None:
     assert actual == expected
 
 
-def test_two_values_need_no_validity() -> None:
-    """A variable and its negation; and a range that is a power of two needs none by bits."""
+def test_two_values_need_no_validity_constraint() -> None:
+    """Neither does an aligned power-of-two range that is encoded by bits."""
     c = Circuit()
     assert integers.fresh(c, 6, 7, "n") == (Cases({6: -2, 7: 2}), TRUE)
     assert integers.fresh(c, 128, 255, "m")[1] == TRUE
 
 
-def test_what_is_no_integer_is_not_decoded() -> None:
-    """None of the cases, or two of them, are our own fault and say so."""
+def test_decoding_an_invalid_assignment_is_an_internal_error() -> None:
+    """In an invalid assignment, either no case holds or two do."""
     c = Circuit()
     number = by_cases(c, [3, 4], "a")
     for known, found in (({}, "0 values"), (dict.fromkeys(lits_of(number), True), "2 values")):
@@ -601,12 +595,11 @@ def test_what_is_no_integer_is_not_decoded() -> None:
 
 
 def test_too_many_indices_are_refused() -> None:
-    """Not listed one by one."""
     with pytest.raises(TooLarge, match="an index has more than"):
         integers.cases_of(Circuit(), integers.constant(0), 0, 10**12)
 
 
-# -- what it costs --------------------------------------------------------------------------------
+# -- gate counts --
 
 COSTS: dict[str, tuple[Callable[[Circuit, Number, Number], object], int]] = {
     "add": (integers.add, 40),

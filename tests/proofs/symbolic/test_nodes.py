@@ -1,7 +1,7 @@
-"""Every node on unknown operands: the value, or that it is stuck, for hundreds of assignments each.
+"""Every IR node with symbolic operands has the interpreter's value, or is stuck where the interpreter is.
 
-The cases are those of tests/compiler/interpreter/test_nodes.py with every literal and every name made unknown, so
-each of them becomes a question about all small values; the interpreter answers it for one after the other.
+The cases come from tests/compiler/interpreter/test_nodes.py, with every literal and name made symbolic. Each case
+is compared with the interpreter under many random assignments.
 """
 
 from __future__ import annotations
@@ -107,7 +107,7 @@ FAR: dict[str, FiniteType] = {
 
 
 def unknown(node: Expr) -> Iterator[tuple[str, FiniteType]]:
-    """The names in a case that it does not bind."""
+    """Yield the free variables of a case, with their types."""
     bound = {"x", "y", "a", "q"}
     for part in parts(node):
         if isinstance(part, Local) and part.name not in bound:
@@ -115,7 +115,7 @@ def unknown(node: Expr) -> Iterator[tuple[str, FiniteType]]:
 
 
 def parts(node: Any) -> Iterator[Any]:
-    """A node and everything in it."""
+    """Yield a node and all its descendants."""
     if isinstance(node, tuple):
         for item in node:
             yield from parts(item)
@@ -127,7 +127,7 @@ def parts(node: Any) -> Iterator[Any]:
 
 
 def operators(node: Expr) -> set[str]:
-    """The arithmetic in a node."""
+    """Return the arithmetic operators in a node."""
     return {part.operator for part in parts(node) if isinstance(part, nodes.Arithmetic)}
 
 
@@ -187,7 +187,7 @@ class Opened:
 
 
 def small(kind: FiniteType, random: Random) -> Any:
-    """A value of a type, whose integers are small whatever its bounds, so that some are equal."""
+    """Return a random value of a type. Its integers are small whatever the bounds, so that some are equal."""
     near = {IntType: lambda k: IntType(max(k.low, -3), min(k.high, 4))}
     match kind:
         case IntType():
@@ -218,7 +218,7 @@ def interpreted(node: Expr, environment: dict[str, Any]) -> Any:
 
 
 def agree(node: Expr, kinds: dict[str, FiniteType], number: int) -> None:
-    """The same value, or both stuck, in random environments."""
+    """Assert that the formula and the interpreter give the same value, or are both stuck, in random environments."""
     circuit, random = Circuit(200_000), Random(7)
     made = {name: fresh(circuit, kind, name) for name, kind in kinds.items()}
     values: dict[str, Value] = {name: value for name, (value, _) in made.items()}
@@ -252,8 +252,8 @@ MANY = [*NODE_CASES, *MORE]
 @pytest.mark.parametrize(
     "place", range(len(MANY)), ids=[f"{i}-{type(n).__name__}" for i, n in enumerate(MANY)]
 )
-def test_a_node_means_the_same_for_unknown_operands(place: int, way: str, numbers: str) -> None:
-    """Whatever its operands are; also where some are stuck, and where sequences have absent items."""
+def test_a_node_agrees_with_the_interpreter_on_symbolic_operands(place: int, way: str, numbers: str) -> None:
+    """This includes operands that are stuck, and sequences with absent items."""
     opened = Opened(MANY[place], partial=way == "partial", sparse=way == "sparse")
     kinds = opened.kinds(TYPES, NUMBERS[numbers])
     if numbers == "bits" and isinstance(MANY[place], nodes.Range):
@@ -269,13 +269,12 @@ def test_a_node_means_the_same_for_unknown_operands(place: int, way: str, number
 @pytest.mark.parametrize(
     "place", range(len(MANY)), ids=[f"{i}-{type(n).__name__}" for i, n in enumerate(MANY)]
 )
-def test_a_node_means_the_same_for_what_cannot_be_listed(place: int) -> None:
-    """Sets and bags of symbolic members, over thousands of possible ones."""
+def test_a_node_agrees_with_the_interpreter_on_types_too_large_to_enumerate(place: int) -> None:
+    """The sets and bags have symbolic members, out of thousands of possible values."""
     opened = Opened(MANY[place])
     agree(opened.node, opened.kinds({**TYPES, **FAR}, NUMBERS["few"]), 60)
 
 
-def test_every_class_of_node_has_a_row_and_a_case() -> None:
-    """A new node cannot be forgotten."""
+def test_every_node_class_has_a_handler_and_a_test_case() -> None:
     assert set(HANDLERS) == set(NODES) == set(get_args(Expr))
     assert {type(part) for node in MANY for part in parts(node)} >= set(NODES)

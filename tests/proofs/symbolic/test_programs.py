@@ -1,8 +1,8 @@
-"""Generated programs mean the same as formulas, in random states, with what is small and with what is not.
+"""The formulas of generated programs agree with the interpreter in random states, in every encoding.
 
-`tests/programs` makes them; the interpreter, which is CPython's oracle on them, says what is right.  They never
-raise inside of what ranges over a set: there a formula is stuck where something raises before the members
-that decide, in an order of its own, as the interpreter is in that of Python's hashes.
+`tests/programs` generates the programs. The interpreter, which is itself compared with CPython, is the oracle. The
+programs never raise inside a loop over a set, because the outcome would then depend on the iteration order, which
+differs between a formula and the interpreter.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from tests.proofs.symbolic.pinned import Known, TooManyWays
 
 
 def compiled(source: str, folder: Path, number: int) -> tuple[Program, list[Any]] | None:
-    """A generated model, with states of it; nothing where the front end refuses it."""
+    """Return a compiled model and some of its states, or None if the front end refuses it."""
     declaration = declare(load(source, folder))
     try:
         program = compile_model(declaration)
@@ -46,7 +46,7 @@ def compiled(source: str, folder: Path, number: int) -> tuple[Program, list[Any]
 
 
 def agree(source: str, folder: Path, number: int = 16, *, passes: bool = False) -> bool:
-    """Compare both meanings, also after all passes; False where there is nothing to compare."""
+    """Compare the formulas with the interpreter, optionally after all passes. Return False if that is impossible."""
     found = compiled(source, folder, number)
     if found is None:
         return False
@@ -63,14 +63,14 @@ def agree(source: str, folder: Path, number: int = 16, *, passes: bool = False) 
 
 
 def test_programs_with_guards_mean_the_same(tmp_path: Path) -> None:
-    """After all passes, which take conditions out of actions so that they are asked before later choices."""
+    """The passes hoist conditions out of actions as guards, which are evaluated before later choices."""
     compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 40, passes=True) for seed in range(60, 90)]
     assert compared.count(False) <= 3
 
 
 @contextmanager
 def limits(universe: int, expanded: int, cases: int) -> Iterator[None]:
-    """With other limits between the ways to say the same: values listed or symbolic, cases or bits."""
+    """Override the thresholds that choose an encoding: enumerated or symbolic members, cases or bits."""
     wanted: list[tuple[Any, str, int]] = [
         (fresh, "MAX_UNIVERSE", universe),
         (normal_form, "MAX_UNIVERSE", universe),
@@ -88,7 +88,7 @@ def limits(universe: int, expanded: int, cases: int) -> Iterator[None]:
 
 @pytest.mark.parametrize("block", range(3))
 def test_programs_from_seeds_mean_the_same(block: int, tmp_path: Path) -> None:
-    """A few dozen programs, the same in every run; few are refused or have too many choices."""
+    """The programs are the same in every run. Only a few may be refused or have too many choices."""
     compared = [
         agree(model_source(Chance.seeded(seed)), tmp_path) for seed in range(12 * block, 12 * block + 12)
     ]
@@ -99,17 +99,17 @@ def test_programs_from_seeds_mean_the_same(block: int, tmp_path: Path) -> None:
 def test_programs_mean_the_same_in_every_representation(
     universe: int, expanded: int, cases: int, tmp_path: Path
 ) -> None:
-    """Sets and bags of symbolic members, integers by their bits; ranges over such integers are refused."""
+    """Lower thresholds force symbolic members and integers by bits. Ranges over such integers are refused."""
     with limits(universe, expanded, cases):
         compared = [agree(model_source(Chance.seeded(seed)), tmp_path) for seed in range(60, 80)]
     assert compared.count(True) >= 8
 
 
-# -- all that a solver finds ----------------------------------------------------------------------
+# -- enumerating states with a solver --
 
 
 def solved(comparison: OracleComparison, solver: Z3Solver, step: SymbolicStep, pin: Known) -> set[Any]:
-    """Every successor of a state by a step: asked for again and again, but for those that were found."""
+    """Return every successor by a step, by querying the solver repeatedly and blocking each answer."""
     circuit, model = comparison.model.circuit, comparison.model
     here = [variable if value else -variable for variable, value in pin.items()]
     found: set[Any] = set()
@@ -129,7 +129,7 @@ def solved(comparison: OracleComparison, solver: Z3Solver, step: SymbolicStep, p
 
 @pytest.mark.parametrize("seed", range(50, 62))
 def test_a_solver_finds_every_successor_and_no_other(seed: int, tmp_path: Path) -> None:
-    """Also where the solver is free to choose the parameters; a state where nothing is taken has none."""
+    """The solver also chooses the parameters. A state in which no action is enabled has no successor."""
     made = compiled(model_source(Chance.seeded(seed)), tmp_path, 6)
     if made is None:
         return
@@ -150,7 +150,7 @@ def test_a_solver_finds_every_successor_and_no_other(seed: int, tmp_path: Path) 
 
 @pytest.mark.parametrize("seed", range(40))
 def test_a_solver_finds_every_initial_state(seed: int, tmp_path: Path) -> None:
-    """Each with its bounds judged as the interpreter does."""
+    """The solver and the interpreter also agree on whether each state is within bounds."""
     made = compiled(model_source(Chance.seeded(seed)), tmp_path, 1)
     if made is None:
         return
@@ -181,14 +181,13 @@ def test_a_solver_finds_every_initial_state(seed: int, tmp_path: Path) -> None:
     ],
 )
 def test_programs_that_hypothesis_draws_mean_the_same(tmp_path: Path, source: str) -> None:
-    """Many programs; a difference is shrunk to a small one."""
     assume(agree(source, tmp_path, 30))
 
 
 @pytest.mark.parametrize("cases", [64, 3])
 @pytest.mark.parametrize("universe", [1024, 9])
 def test_many_programs_from_seeds_mean_the_same(universe: int, cases: int, tmp_path: Path) -> None:
-    """Larger ones than Hypothesis likes to draw, in every representation."""
+    """These programs are larger than those that Hypothesis usually draws, and use every encoding."""
     with limits(universe, 256 if universe == 1024 else 1, cases):
         compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 30) for seed in range(1000, 1000 + 31)]
     assert compared.count(True) >= 18

@@ -1,7 +1,7 @@
-"""Every spec of the library as formulas: what each action makes of a state, and what holds of it.
+"""The formulas of every library spec agree with the interpreter on successors and properties.
 
-All choices of every action are tried in states that random walks meet, and compared with the interpreter,
-whose answers are CPython's (tests/compiler/interpreter) and the native engine's (tests/engine/native).
+Every choice of every action is tried in states from random walks. The interpreter is itself compared with CPython
+(tests/compiler/interpreter) and with the native engine (tests/engine/native).
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ LARGE = (
 
 
 def walked(system: InterpretedSystem, walks: int, steps: int) -> list[Any]:
-    """States at the end of random walks."""
+    """Return the last states of some random walks."""
     random = Random(1)
     found = []
     for _ in range(walks):
@@ -77,9 +77,9 @@ def agree(spec: str, constants: dict[str, Any], walks: int) -> None:
     "spec", [spec for spec in SPECS if spec not in BROKEN and not spec.startswith(LARGE)]
 )
 def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
-    """With the constants it has by default.
+    """Uses the default constants.
 
-    Broken variants go the same way from Python to the IR, which is compared elsewhere, and differ little in it.
+    Broken variants are left out: their IR differs little, and the translation to the IR is tested elsewhere.
     """
     agree(spec, {}, 30)
 
@@ -88,13 +88,13 @@ def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
 def test_a_spec_means_the_same_as_a_formula_with_other_constants(
     spec: str, constants: dict[str, Any]
 ) -> None:
-    """Fewer participants, more ballots, other networks."""
+    """The constants give fewer participants, more ballots or other networks."""
     agree(spec, constants, 6 if spec == "raft" else 20)
 
 
 @pytest.mark.parametrize("spec", ["raft-elections", "raft-snapshots", "raft-membership"])
 def test_an_extension_of_raft_means_the_same_as_a_formula(spec: str) -> None:
-    """Each with the constants it has by default."""
+    """Uses the default constants."""
     agree(spec, {}, 20)
 
 

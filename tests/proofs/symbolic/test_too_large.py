@@ -1,4 +1,4 @@
-"""What does not fit into a formula is refused, with words that say what is too large and how large it is."""
+"""A value that does not fit in a formula is refused, and the message names it and gives its size."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ NEW: dict[str, tuple[FiniteType, str]] = {
 
 
 @pytest.mark.parametrize("kind", NEW)
-def test_a_type_without_an_end_is_refused(kind: str) -> None:
+def test_an_unbounded_type_is_refused(kind: str) -> None:
     """The message names the part of the state."""
     with pytest.raises(TooLarge, match=NEW[kind][1]):
         fresh(Circuit(), NEW[kind][0], "x")
@@ -75,15 +75,15 @@ def test_a_type_without_an_end_is_refused(kind: str) -> None:
         BagType(IntType(1, 256), None, 2),
     ],
 )
-def test_what_is_large_but_has_an_end_is_not_refused(kind: FiniteType) -> None:
-    """Huge integers have bits, and collections of them as many places as their capacity."""
+def test_a_large_bounded_type_is_accepted(kind: FiniteType) -> None:
+    """Huge integers are encoded by bits, and collections of them get as many slots as their capacity."""
     circuit = Circuit(100_000)
     fresh(circuit, kind, "x")
     assert circuit.size > 1
 
 
-def test_a_type_with_too_many_values_is_not_listed() -> None:
-    """The values of a parameter that is asked about one by one, and of `self.every`."""
+def test_a_type_with_too_many_values_is_not_enumerated() -> None:
+    """Enumeration is needed for `self.every`, and for parameters that are tried value by value."""
     with pytest.raises(TooLarge, match=r"0\.\.100000 has more than 100,000 values, too many to enumerate"):
         members(IntType(0, 100_000))
     assert len(members(IntType(1, 100_000))) == 100_000
@@ -134,15 +134,14 @@ def evaluated(node: Expr, limit: int = 200_000) -> Value:
 
 
 @pytest.mark.parametrize("case", REFUSED)
-def test_an_expression_that_would_outgrow_everything_is_refused(case: str) -> None:
-    """At once, and not after a long time."""
+def test_an_expression_that_would_be_too_large_is_refused(case: str) -> None:
     node, said = REFUSED[case]
     with pytest.raises(TooLarge, match=said):
         evaluated(node)
 
 
 def test_huge_integers_are_computed_exactly() -> None:
-    """A product of two of them has as many bits as it needs."""
+    """A product gets as many bits as it needs."""
     node = nodes.Arithmetic(
         "*", nodes.Arithmetic("*", known(10**18), known(10**18), type=INT), known(3), type=INT
     )
@@ -152,8 +151,7 @@ def test_huge_integers_are_computed_exactly() -> None:
     )
 
 
-def test_a_formula_that_outgrows_its_budget_says_so() -> None:
-    """The budget is that of the circuit."""
+def test_a_formula_that_exceeds_the_gate_limit_is_refused() -> None:
     with pytest.raises(TooLarge, match="the formula has more than 500 gates"):
         evaluated(nodes.Arithmetic("*", name("wide"), name("wide"), type=INT), limit=500)
 
@@ -165,14 +163,13 @@ def model_of(cls: Callable[[], Any]) -> SymbolicModel:
     return SymbolicModel(compile_model(declare(cls())))
 
 
-def test_a_state_with_a_set_of_anything_is_refused() -> None:
-    """Its field is named."""
+def test_a_set_of_a_large_type_without_a_capacity_is_refused() -> None:
+    """The message names the field."""
     with pytest.raises(TooLarge, match=r"s\.sent may have any of 16,000 members, and has no capacity"):
         model_of(TooWide).fresh_state("s")
 
 
-def test_an_action_with_too_many_choices_is_not_asked_about_all_of_them() -> None:
-    """One choice is a formula all the same."""
+def test_an_action_with_too_many_choices_to_enumerate_is_still_encoded() -> None:
     model = model_of(Writing)
     state = model.fresh_state("s")
     (action,) = model.program.actions
@@ -183,8 +180,7 @@ def test_an_action_with_too_many_choices_is_not_asked_about_all_of_them() -> Non
     assert model.enabled(action, state.value) not in (1, -1)
 
 
-def test_a_choice_whose_guard_raises_enables_nothing() -> None:
-    """Nor is the step taken by it."""
+def test_an_action_whose_guard_always_raises_is_neither_enabled_nor_taken() -> None:
     action = PROGRAM.actions[0]
     assert action.name == "rm_prepares"
     raising = evolve(action, guards=((1, nodes.Stuck("always", type=nodes.BOOL)),))
@@ -194,8 +190,7 @@ def test_a_choice_whose_guard_raises_enables_nothing() -> None:
     assert model.enabled(action, state.value) != FALSE
 
 
-def test_a_guard_that_raises_at_times_enables_where_it_does_not() -> None:
-    """The guard holds or raises by what it is told."""
+def test_a_guard_that_sometimes_raises_enables_the_action_in_the_other_states() -> None:
     action = PROGRAM.actions[0]
     decided = nodes.Is(of("decision"), NoneType(), type=nodes.BOOL)
     guard = nodes.If(
@@ -214,8 +209,8 @@ def test_a_guard_that_raises_at_times_enables_where_it_does_not() -> None:
         assert solver.check([model.enabled(raising, state.value), none]).status == "sat"
 
 
-def test_a_machine_can_be_used_after_something_was_too_large() -> None:
-    """What was refused inside of a quantifier leaves nothing behind."""
+def test_an_evaluator_stays_usable_after_too_large() -> None:
+    """An error inside a quantifier leaves no path condition behind."""
     circuit = Circuit()
     test, valid = fresh(circuit, SetType(HUE), "hues")
     m = Evaluator(PROGRAM, circuit, HANDLERS)

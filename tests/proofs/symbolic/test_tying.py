@@ -1,4 +1,4 @@
-"""A new value that is tied to another is that one, and there is always a way to be it."""
+"""`bind` constrains a fresh value to equal a given one, and that constraint is always satisfiable."""
 
 from __future__ import annotations
 
@@ -18,8 +18,8 @@ from tests.proofs.symbolic.test_values import KINDS, WIDER, every_kind, unknown,
 
 
 @every_kind
-def test_what_is_tied_is_equal(kind: FiniteType) -> None:
-    """Whatever both are; tying may ask for more than equality, never for less."""
+def test_bound_values_are_equal(kind: FiniteType) -> None:
+    """The constraint may be stronger than equality, but never weaker."""
     values = values_of(kind, 9)
     pairs = [(a, b) for a in values for b in values]
     c = Circuit()
@@ -32,7 +32,7 @@ def test_what_is_tied_is_equal(kind: FiniteType) -> None:
 
 
 def found(c: Circuit, kind: FiniteType, given: Value, pins: list[dict[int, bool]]) -> list[object]:
-    """The only values that a new value may have where it is tied to a given one."""
+    """Bind a fresh value to `given`, and return the solver's value for it under each assignment in `pins`."""
     names = list(c.names)
     new, valid = fresh(c, kind, "new")
     lit = bind(c, kind, new, given)
@@ -48,8 +48,8 @@ def found(c: Circuit, kind: FiniteType, given: Value, pins: list[dict[int, bool]
 
 
 @every_kind
-def test_a_new_value_can_be_what_it_is_tied_to(kind: FiniteType) -> None:
-    """A value of variables, a known one, and one of several."""
+def test_a_fresh_value_can_be_bound_to_any_value(kind: FiniteType) -> None:
+    """The other value is symbolic, constant, or a selection between the two."""
     values = values_of(kind, 8)
     c = Circuit()
     given, pins = unknown(c, kind, "x", values)
@@ -62,14 +62,13 @@ def test_a_new_value_can_be_what_it_is_tied_to(kind: FiniteType) -> None:
 
 
 @pytest.mark.parametrize(("kind", "wider"), WIDER, ids=[str(kind) for kind, _ in WIDER])
-def test_a_new_value_can_be_one_of_a_wider_type(kind: FiniteType, wider: FiniteType) -> None:
-    """As after a step: computed without bounds, and then within them."""
+def test_a_fresh_value_can_be_bound_to_one_of_a_wider_type(kind: FiniteType, wider: FiniteType) -> None:
+    """This happens after a step, whose result is computed without bounds and then stored within them."""
     values = values_of(kind, 8)
     c = Circuit()
     given, pins = unknown(c, wider, "x", values)
     assert found(c, kind, normalise(c, kind, given), pins) == values
 
 
-def test_every_row_is_tried() -> None:
-    """A new one cannot be forgotten."""
+def test_every_handler_is_tested() -> None:
     assert set(HANDLERS) <= {type(fresh(Circuit(), kind, "x")[0]) for kind in KINDS}

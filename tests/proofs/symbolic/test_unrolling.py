@@ -1,6 +1,6 @@
-"""Behaviours as formulas: after so many steps a solver finds exactly the states that a search reaches.
+"""After k unrolled steps, a solver finds exactly the states that a search reaches in k steps.
 
-Every state that the solver gives is excluded, until it finds no more; then the next step is added.
+Each state that the solver returns is blocked until it finds no more. Then the next step is added.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from tests.proofs.symbolic.test_programs import limits
 
 
 def images(system: InterpretedSystem, most: int) -> list[set[Any]]:
-    """The states after exactly 0, 1, 2, … steps, until no new ones come."""
+    """Return the states after exactly 0, 1, 2, … steps, until a level has no new state."""
 
     def kept(states: Any) -> set[Any]:
         return {state for state in states if system.fault(state, None) is None}
@@ -48,7 +48,7 @@ def images(system: InterpretedSystem, most: int) -> list[set[Any]]:
 
 
 def solved(program: Program, depths: int) -> list[set[Any]]:
-    """What a solver finds for the last state of behaviours of 0, 1, 2, … steps."""
+    """Return the states that a solver finds after 0, 1, 2, … unrolled steps."""
     model = SymbolicModel(program, 3_000_000)
     path = Unrolling(model, initial=True)
     levels: list[set[Any]] = []
@@ -73,7 +73,7 @@ def solved(program: Program, depths: int) -> list[set[Any]]:
 
 
 def agree(program: Program, most: int = 40) -> int:
-    """Compare level by level; how many there are."""
+    """Compare the solver with the search level by level, and return the number of levels."""
     expected = images(InterpretedSystem(program), most)
     found = solved(program, len(expected))
     assert [len(level) for level in found] == [len(level) for level in expected]
@@ -92,7 +92,6 @@ SPECS: list[tuple[str, dict[str, Any], int]] = [
 
 @pytest.mark.parametrize(("spec", "constants", "most"), SPECS, ids=[f"{s} {c}" for s, c, _ in SPECS])
 def test_a_spec_is_unrolled_to_what_a_search_reaches(spec: str, constants: dict[str, Any], most: int) -> None:
-    """From its initial states until nothing new comes, or for some steps."""
     assert agree(compile_model(declare(find(spec)(**constants))), most) > 2
 
 
@@ -109,7 +108,7 @@ LARGER: list[tuple[str, dict[str, Any], int]] = [
 def test_a_larger_spec_is_unrolled_to_what_a_search_reaches(
     spec: str, constants: dict[str, Any], most: int
 ) -> None:
-    """The same with some hundreds of states."""
+    """These specs have a few hundred states."""
     assert agree(compile_model(declare(find(spec)(**constants))), most) > 3
 
 
@@ -126,12 +125,12 @@ MODELS: list[tuple[Any, dict[str, Any], int]] = [
 def test_a_small_model_is_unrolled_to_what_a_search_reaches(
     cls: Any, constants: dict[str, Any], most: int
 ) -> None:
-    """Locks, a boundary that ends behaviours, bounds that are left, values that are large on the way."""
+    """The models cover locks, a boundary, exceeded bounds and large intermediate values."""
     assert agree(compile_model(declare(cls(**constants))), most) >= min(most, 3)
 
 
 def generated(seed: int, folder: Path) -> Program | None:
-    """A generated model of few states; nothing where it is refused, raises, or has many."""
+    """Return a generated program, or None if it is refused, raises or has too many states."""
     declaration = declare(load(model_source(Chance.seeded(seed)), folder))
     try:
         program = compile_model(declaration)
@@ -143,7 +142,7 @@ def generated(seed: int, folder: Path) -> Program | None:
 
 
 def unrolled(seeds: range, folder: Path) -> int:
-    """How many models were compared."""
+    """Compare the programs for these seeds, and return how many were compared."""
     programs = [program for seed in seeds if (program := generated(seed, folder))]
     for program in programs:
         agree(program, 4)
@@ -151,12 +150,11 @@ def unrolled(seeds: range, folder: Path) -> int:
 
 
 def test_generated_programs_are_unrolled_to_what_a_search_reaches(tmp_path: Path) -> None:
-    """Some steps of those that have few states."""
     assert unrolled(range(30), tmp_path) >= 8
 
 
-def test_symbolic_members_are_tied_to_those_of_the_next_state(tmp_path: Path) -> None:
-    """The same with sets and bags in places, which one state may fill in another order than the next."""
+def test_symbolic_members_carry_over_to_the_next_state(tmp_path: Path) -> None:
+    """Sets and bags are stored in slots, and consecutive states may fill the slots in different orders."""
     with limits(9, 1, 64):
         programs = [p for seed in range(30) if (p := generated(seed, tmp_path))]
         compared = 0
@@ -168,7 +166,7 @@ def test_symbolic_members_are_tied_to_those_of_the_next_state(tmp_path: Path) ->
 
 
 def refusal(program: Program) -> str:
-    """Why a program has no formulas."""
+    """Return why a program cannot be encoded, or an empty string if it can."""
     try:
         SymbolicModel(program).fresh_state("s")
     except TooLarge as large:
@@ -177,5 +175,4 @@ def refusal(program: Program) -> str:
 
 
 def test_many_generated_programs_are_unrolled_to_what_a_search_reaches(tmp_path: Path) -> None:
-    """The same for more of them."""
     assert unrolled(range(100, 100 + 25), tmp_path) >= 6

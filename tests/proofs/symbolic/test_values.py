@@ -1,4 +1,4 @@
-"""Values of every type, as formulas and back: nothing is lost, and equality, choice and bounds are Python's."""
+"""Values of every type survive encoding and decoding, and equality, selection and bounds agree with Python."""
 
 from __future__ import annotations
 
@@ -130,7 +130,7 @@ def values_of(kind: FiniteType, number: int) -> list[Any]:
 def unknown(
     c: Circuit, kind: FiniteType, name: str, values: list[Any]
 ) -> tuple[Value, list[dict[int, bool]]]:
-    """A new value, and the variables that make it each of these; it makes sense then."""
+    """Return a fresh symbolic value, and a valid assignment for each of `values`."""
     value, valid = fresh(c, kind, name)
     pins = [pinned(c, kind, value, wanted, Random(place)) for place, wanted in enumerate(values)]
     sim = Simulation(c, pins)
@@ -147,8 +147,8 @@ def decoded(c: Circuit, pins: list[dict[int, bool]], kind: FiniteType, value: Va
 every_kind = pytest.mark.parametrize("kind", KINDS, ids=[f"{i} {k}" for i, k in enumerate(KINDS)])
 
 
-def test_every_class_of_type_and_of_value_is_tried() -> None:
-    """A new one cannot be forgotten, neither here nor in the tables."""
+def test_every_class_of_type_and_of_value_is_tested() -> None:
+    """A new class must be added both here and to the dispatch tables."""
     assert {type(kind) for kind in KINDS} == set(get_args(FiniteType))
     some = {type(fresh(Circuit(), kind, "x")[0]) for kind in KINDS}
     classes = set(get_args(Value)) - {Undefined}
@@ -156,8 +156,8 @@ def test_every_class_of_type_and_of_value_is_tried() -> None:
 
 
 @every_kind
-def test_a_value_becomes_itself_again(kind: FiniteType) -> None:
-    """Lifted, or as the assignment of a new value; seen at its own type; tidied."""
+def test_a_value_survives_encoding_and_decoding(kind: FiniteType) -> None:
+    """This holds for constants and symbolic values, also after coercion and normalisation."""
     values = values_of(kind, 40)
     c = Circuit()
     value, pins = unknown(c, kind, "x", values)
@@ -171,7 +171,7 @@ def test_a_value_becomes_itself_again(kind: FiniteType) -> None:
 
 @every_kind
 def test_values_are_equal_exactly_if_python_says_so(kind: FiniteType) -> None:
-    """New values with each other, in any order of their members, and with known ones."""
+    """Symbolic values, with their members in any order, are compared with each other and with constants."""
     values = values_of(kind, 9)
     pairs = [(a, b) for a in values for b in values]
     c = Circuit()
@@ -190,8 +190,7 @@ def test_values_are_equal_exactly_if_python_says_so(kind: FiniteType) -> None:
 
 
 @every_kind
-def test_of_several_values_the_one_is_selected_whose_condition_holds(kind: FiniteType) -> None:
-    """Of new ones and of known ones."""
+def test_select_returns_the_value_whose_condition_holds(kind: FiniteType) -> None:
     values = values_of(kind, 12)
     c = Circuit()
     test, last = c.variable("test"), c.variable("last")
@@ -212,8 +211,8 @@ def test_of_several_values_the_one_is_selected_whose_condition_holds(kind: Finit
 
 
 @every_kind
-def test_an_expansion_says_what_a_value_may_be(kind: FiniteType) -> None:
-    """Under exactly one condition each; or nothing, where there would be too many or there is no list."""
+def test_expand_lists_the_possible_values(kind: FiniteType) -> None:
+    """Exactly one condition holds for each value. The result is None if the values cannot be enumerated."""
     values = values_of(kind, 12)
     c = Circuit()
     value, pins = unknown(c, kind, "x", values)
@@ -251,8 +250,8 @@ WIDER: list[tuple[FiniteType, FiniteType]] = [
 
 
 @pytest.mark.parametrize(("kind", "wider"), WIDER, ids=[str(kind) for kind, _ in WIDER])
-def test_bounds_are_kept_exactly_if_the_type_finds_no_fault(kind: FiniteType, wider: FiniteType) -> None:
-    """For new values of a wider type, and for known ones."""
+def test_the_bounds_check_agrees_with_the_type(kind: FiniteType, wider: FiniteType) -> None:
+    """The inputs are constants and symbolic values of a wider type."""
     random = Random(5)
     some = [random_value(wider, random) for _ in range(60)] + [random_value(kind, random) for _ in range(60)]
     c = Circuit()
@@ -270,8 +269,7 @@ def test_bounds_are_kept_exactly_if_the_type_finds_no_fault(kind: FiniteType, wi
 
 
 @every_kind
-def test_what_makes_sense_is_of_the_type(kind: FiniteType) -> None:
-    """Whatever the variables are: where they make a value, it has no fault and is that value; and some do."""
+def test_every_valid_assignment_decodes_to_a_value_of_the_type(kind: FiniteType) -> None:
     c, random = Circuit(), Random(2)
     value, valid = fresh(c, kind, "x")
     near = [pinned(c, kind, value, each, random) for each in values_of(kind, 40)]
@@ -291,7 +289,7 @@ def test_what_makes_sense_is_of_the_type(kind: FiniteType) -> None:
 
 
 def test_copies_of_equal_members_add_up() -> None:
-    """A bag may hold one item as a known member and as symbolic ones."""
+    """A bag may hold the same item both as a constant member and as symbolic members."""
     c, hue = Circuit(), lift(HUE, Hue.RED)
     three = BagOf({Hue.RED: constant(1)}, ((hue, constant(0)), (hue, constant(2))))
     assert decode({1: True}, BagType(HUE, 4, None), three) == Bag([Hue.RED] * 3)
@@ -299,8 +297,8 @@ def test_copies_of_equal_members_add_up() -> None:
 
 
 @pytest.mark.parametrize("kind", [SetType(FAR_NOTE, 3), BagType(FAR_NOTE, 4, 2)], ids=str)
-def test_symbolic_members_of_a_new_value_differ(kind: SetType | BagType) -> None:
-    """Two that are there are never equal, or a member could have more copies than is allowed."""
+def test_symbolic_members_of_a_fresh_value_are_distinct(kind: SetType | BagType) -> None:
+    """Otherwise a member could have more copies than the type allows."""
     c = Circuit()
     value, valid = fresh(c, kind, "x")
     assert isinstance(value, SetOf | BagOf)
@@ -312,7 +310,7 @@ def test_symbolic_members_of_a_new_value_differ(kind: SetType | BagType) -> None
 
 
 def test_a_variable_is_named_after_a_whole_record() -> None:
-    """Not after its field `name`, of which several records may have the same."""
+    """The field `name` would not do, because several records may share its value."""
     c = Circuit()
     kind = RecordType(Person, (("name", HUE), ("number", IntType(0, 1))))
     fresh(c, SetType(kind), "x")
@@ -320,8 +318,8 @@ def test_a_variable_is_named_after_a_whole_record() -> None:
 
 
 @every_kind
-def test_no_two_variables_have_one_name(kind: FiniteType) -> None:
-    """Formulas that are written out are read back by their names."""
+def test_variable_names_are_unique(kind: FiniteType) -> None:
+    """Exported formulas identify variables by name."""
     c = Circuit()
     fresh(c, kind, "x")
     assert len(set(c.names.values())) == len(c.names)
@@ -346,8 +344,7 @@ CONVERSIONS: list[tuple[Any, FiniteType, FiniteType]] = [
 @pytest.mark.parametrize(
     ("value", "given", "wanted"), CONVERSIONS, ids=[f"{g} to {w}" for _, g, w in CONVERSIONS]
 )
-def test_a_value_is_the_same_at_another_type(value: Any, given: FiniteType, wanted: FiniteType) -> None:
-    """A new one and a known one, which then equals what is lifted at that type."""
+def test_coercion_to_another_type_keeps_the_value(value: Any, given: FiniteType, wanted: FiniteType) -> None:
     c = Circuit()
     unsure, pins = unknown(c, given, "x", [value])
     for each in (unsure, lift(given, value)):

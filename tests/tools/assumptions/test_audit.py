@@ -1,4 +1,4 @@
-"""The table of assumptions: verdicts as checks have them, budgets, text, JSON, and the command."""
+"""The table of assumptions: its verdicts, budgets, text and JSON output, and the command."""
 
 from __future__ import annotations
 
@@ -28,18 +28,18 @@ Golden = Any
 
 
 def sites(**limits: Any) -> Audit:
-    """Two sites, which is enough for most to go wrong."""
+    """Audit two-phase commit with two sites, which is enough for most violations."""
     return audit(TwoPhaseCommitSites(sites=2), limits=Limits(engine="python", **limits))
 
 
 def run(*arguments: str) -> tuple[int, str]:
-    """The command: its exit code and what it prints."""
+    """Run the command, and return its exit code and output."""
     done = CliRunner().invoke(group, arguments, prog_name="quorate")
     return done.exit_code, done.stdout + done.stderr
 
 
-def test_each_cell_is_what_a_check_of_the_property_says() -> None:
-    """Verdict, length, and whether it is a lasso: for every cell."""
+def test_each_cell_agrees_with_a_check_of_the_property() -> None:
+    """They agree on the verdict, the length of the trace and whether it is a lasso."""
     model = TwoPhaseCommitSites(sites=2)
     found = sites()
     for row, assumption in zip(found.rows, assumptions_of(model), strict=True):
@@ -59,14 +59,14 @@ def test_each_cell_is_what_a_check_of_the_property_says() -> None:
 
 
 def test_a_sometimes_is_left_out_unless_it_is_named() -> None:
-    """To leave out an assumption makes them only easier to reach."""
+    """Dropping an assumption can only make it easier to reach."""
     assert "sometimes" not in {kind for _, kind in sites().properties}
     named = audit(TwoPhaseCommitSites(sites=2), properties=["all_commit"], limits=Limits(engine="python"))
     assert named.properties == (("all_commit", "sometimes"),)
 
 
 def test_a_budget_that_ran_out_decides_nothing() -> None:
-    """It says which; what is violated by then is violated."""
+    """The report names the budget, and the undecided cells show a question mark."""
     found = sites(max_states=20)
     assert found.exit_code == 3
     assert found.as_it_is.stopped == "the budget of 20 states ran out"
@@ -75,20 +75,18 @@ def test_a_budget_that_ran_out_decides_nothing() -> None:
     assert " ?" in render(found)
 
 
-def test_once_stopped_nothing_is_decided() -> None:
-    """Ctrl-C ends with the table that there is."""
+def test_an_interrupted_audit_leaves_every_cell_unknown() -> None:
     found = audit(TwoPhaseCommitSites(sites=2), stopped=lambda: True)
     assert {cell.verdict.evidence for row in found.rows for cell in row.cells} == {Evidence.UNKNOWN}
     assert {row.stopped for row in found.rows} == {"interrupted"}
 
 
-def test_the_text(golden: Golden) -> None:
-    """Numbered assumptions, then each property against each."""
+def test_text_report(golden: Golden) -> None:
     golden("report/assumptions.txt", render(sites()))
 
 
 def test_the_command_of_a_cell_finds_its_counterexample() -> None:
-    """With the constants of the table, on one line that a shell understands."""
+    """The command includes the table's constants, quoted for a shell."""
     table = ("tagged-counter", "-c", "rounds = 2", "--property", "no_increment_is_lost", "--engine", "python")
     _, text = run("assumptions", *table)
     command = shlex.split(text.rpartition("a counterexample: quorate ")[2].splitlines()[0])
@@ -97,8 +95,7 @@ def test_the_command_of_a_cell_finds_its_counterexample() -> None:
     assert (code, "rounds=2" in text, "FAIL: no_increment_is_lost" in text) == (1, True, True), text
 
 
-def test_what_fails_as_it_is_needs_nothing_left_out() -> None:
-    """Its counterexample is that of a plain check."""
+def test_a_property_that_fails_with_all_assumptions_gets_a_plain_check_command() -> None:
     broken = ("two-phase-commit-sites-lose-patience", "-c", "sites=2")
     code, text = run("assumptions", *broken, "--property", "ac1_one_decision")
     assert code == 1
@@ -109,7 +106,6 @@ def test_what_fails_as_it_is_needs_nothing_left_out() -> None:
 
 
 def test_a_model_without_assumptions_says_so() -> None:
-    """Its own verdicts stand there all the same."""
     found = audit(Paxos(acceptors=2), limits=Limits(engine="python"))
     assert found.rows == ()
     assert found.exit_code == 0
@@ -127,8 +123,8 @@ def test_a_model_without_assumptions_says_so() -> None:
         (Cell("p", Verdict(Evidence.BOUNDED, 3)), "?"),
     ],
 )
-def test_a_mark_never_says_more_than_the_verdict(cell: Cell, mark: str) -> None:
-    """Only what is exhaustive has the plain tick."""
+def test_the_symbol_in_a_cell_never_overstates_the_verdict(cell: Cell, mark: str) -> None:
+    """Only an exhaustive result gets the plain tick."""
     from attrs import evolve
 
     found = sites(max_states=1)
@@ -140,7 +136,7 @@ def test_a_mark_never_says_more_than_the_verdict(cell: Cell, mark: str) -> None:
 
 
 def test_the_command_prints_the_table_or_json() -> None:
-    """The exit code is that of the model as it is."""
+    """The exit code is that of the model with all its assumptions."""
     code, text = run("assumptions", "two-phase-commit-sites", "-c", "sites=2")
     assert code == 0
     assert "a counterexample: quorate check two-phase-commit-sites -c sites=2 --without" in text
@@ -154,7 +150,7 @@ def test_the_command_prints_the_table_or_json() -> None:
 
 
 def test_a_check_without_an_assumption_shows_the_counterexample() -> None:
-    """Under a name that says what was left out."""
+    """The heading names the dropped assumption."""
     sites = ("two-phase-commit-sites", "-c", "sites=2")
     code, text = run("check", *sites, "--without", "log", "--property", "ac1_one_decision")
     assert code == 1
@@ -162,8 +158,8 @@ def test_a_check_without_an_assumption_shows_the_counterexample() -> None:
     assert "counterexample of 6 steps" in text
 
 
-def test_a_trace_of_another_model_is_not_written(tmp_path: Path) -> None:
-    """It could not be replayed."""
+def test_save_trace_cannot_be_combined_with_without(tmp_path: Path) -> None:
+    """The trace would belong to a modified model, so it could not be replayed."""
     file = tmp_path / "trace.json"
     code, text = run("check", "two-phase-commit-sites", "--without", "log", "--trace", str(file))
     assert code == 2
@@ -171,16 +167,16 @@ def test_a_trace_of_another_model_is_not_written(tmp_path: Path) -> None:
     assert not file.exists()
 
 
-def test_an_unknown_assumption_is_a_mistake_in_the_call() -> None:
-    """With what to write instead."""
+def test_an_unknown_assumption_is_a_call_error() -> None:
+    """The message suggests the right name."""
     code, text = run("check", "two-phase-commit-sites", "--without", "logs")
     assert code == 2
     assert "call/unknown-assumption" in text
     assert "`log`" in text
 
 
-def test_processes_side_by_side_fill_the_same_table(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each is told the assumption by its name; what nobody comes to is undecided."""
+def test_parallel_workers_fill_the_same_table(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each worker gets its assumption by name. A row that no worker finishes is undecided."""
 
     def side_by_side(function: Any, inputs: Any, *_: Any) -> Any:
         return [function(one, lambda: False) for one in inputs][:-1]

@@ -1,4 +1,4 @@
-"""What a model assumes is found, and left out one at a time."""
+"""A model's assumptions are found and dropped one at a time."""
 
 from __future__ import annotations
 
@@ -129,12 +129,12 @@ class Lamps(Model[State]):
 
 
 def looked_at(what: Model[Any] | Declaration) -> Result:
-    """All is judged, but deadlocks."""
+    """Check every property except deadlock freedom."""
     return check(what, keep_going=True, engine="python", deadlock=False)
 
 
 def table(model: Model[Any]) -> dict[str, tuple[str, set[str]]]:
-    """Of each assumption its kind, and what is violated without it."""
+    """Map each assumption to its kind and the properties that fail without it."""
     return {
         one.name: (
             one.kind,
@@ -144,8 +144,8 @@ def table(model: Model[Any]) -> dict[str, tuple[str, set[str]]]:
     }
 
 
-def test_each_assumption_is_left_out_alone() -> None:
-    """Only what needs it is violated; a conclusion is no assumption."""
+def test_each_assumption_is_dropped_separately() -> None:
+    """Only the properties that need it fail. The conclusion of a property is not an assumption."""
     assert looked_at(Lamps()).holds
     assert table(Lamps()) == {
         "storms": ("constant", {"never_goes_out"}),
@@ -157,15 +157,15 @@ def test_each_assumption_is_left_out_alone() -> None:
     }
 
 
-def test_what_is_assumed_only_along_with_another_is_relaxed_with_it() -> None:
-    """Wind without storms would mean nothing."""
+def test_a_dependent_assumption_is_dropped_together_with_its_prerequisite() -> None:
+    """Wind has no effect without storms."""
     found = {one.name: one.declaration.model for one in assumptions_of(Lamps())}
     assert found["wind"] == Lamps(storms=True, wind=True)
     assert "storms=true" in next(one.without for one in assumptions_of(Lamps()) if one.name == "wind")
 
 
-def test_what_is_not_assumed_is_told_and_not_left_out() -> None:
-    """Wind is told only where there are storms that it could come with."""
+def test_a_waived_assumption_is_listed_and_not_dropped_again() -> None:
+    """Wind is listed only if storms are enabled."""
     assert [(one.name, one.without) for one in waived_by(Lamps(storms=True))] == [
         ("storms=true", "a storm puts a lamp out")
     ]
@@ -173,8 +173,8 @@ def test_what_is_not_assumed_is_told_and_not_left_out() -> None:
     assert "storms" not in {one.name for one in assumptions_of(Lamps(storms=True))}
 
 
-def test_premises_of_properties_come_after_what_is_fair() -> None:
-    """Raft's elections have two of each, and three durable fields."""
+def test_premises_of_properties_are_listed_after_fairness_assumptions() -> None:
+    """Raft's elections have two of each, followed by three durable fields."""
     names = [one.name for one in assumptions_of(RaftElections())]
     assert names[-7:-3] == [
         "votes_arrive",
@@ -185,12 +185,10 @@ def test_premises_of_properties_come_after_what_is_fair() -> None:
 
 
 def test_a_model_without_assumptions_has_none() -> None:
-    """Nothing is made up."""
     assert [one.kind for one in assumptions_of(TwoPhaseCommit()) if one.kind != "fairness"] == []
 
 
-def test_an_unknown_name_gets_the_nearest() -> None:
-    """As everywhere."""
+def test_an_unknown_name_gets_a_suggestion() -> None:
     with pytest.raises(CallError, match=r"makes no assumption `storm`[\s\S]*storms"):
         without(Lamps(), "storm")
 
@@ -254,8 +252,8 @@ class Keepers(Keeper, Cluster[Node, Notes, None, Wake, None, None]):
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_a_field_that_is_lost_in_a_crash_is_as_at_boot(engine: object) -> None:
-    """Each by itself, on both engines, in a model that crashes though this one does not."""
+def test_a_field_that_loses_durability_is_reset_by_a_crash(engine: object) -> None:
+    """Each field is tested separately on both engines. The relaxed model has crashes although the original has none."""
     found = {one.name: one for one in assumptions_of(Keepers()) if one.kind == "durable"}
     assert list(found) == ["kept", "other"]
     results = {
@@ -272,8 +270,7 @@ def test_a_field_that_is_lost_in_a_crash_is_as_at_boot(engine: object) -> None:
     assert Keepers().recover(me, node) == Notes(kept=2, other=True, seen=False)
 
 
-def test_engines_agree_on_a_model_that_forgets() -> None:
-    """States are counted alike."""
+def test_engines_agree_on_a_model_without_a_durable_field() -> None:
     log = without(TwoPhaseCommitSites(sites=2), "log").declaration
     runs = [check(log, keep_going=True, engine=e, symmetry=False) for e in ("python", "native")]  # type: ignore[arg-type]
     assert runs[0].states == runs[1].states
@@ -302,8 +299,10 @@ class Numbered(Model[State]):
     [({}, ["faults", "quorum"]), ({"faults": 3}, ["quorum"]), ({"quorum": 0}, ["faults"])],
     ids=str,
 )
-def test_the_default_says_which_way_is_worse(constants: dict[str, int], assumed: list[str]) -> None:
-    """What is at least as bad as without the assumption is not assumed, whichever way that is."""
+def test_the_default_determines_which_values_count_as_an_assumption(
+    constants: dict[str, int], assumed: list[str]
+) -> None:
+    """A value at least as harsh as the relaxed one is not an assumption, whether harsher means larger or smaller."""
     model = Numbered(**constants)
     assert [one.name for one in assumptions_of(model)] == assumed
     assert len(waived_by(model)) == 2 - len(assumed)

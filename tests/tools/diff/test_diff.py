@@ -1,4 +1,4 @@
-"""What a comparison of two versions comes to, and the exit code that a reviewer relies on."""
+"""The outcomes and exit codes of a comparison of two versions."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ SERVES = "if s.served >= s.given:"
 def difference(
     tmp_path: Path, change: tuple[str, str], *constants: str, properties: list[str] | None = None
 ) -> Difference:
-    """The spec against itself with one text replaced."""
+    """Compare the spec with a copy in which one piece of text is replaced."""
     assert TICKETS.count(change[0]) == 1
     (tmp_path / "old.py").write_text(TICKETS)
     (tmp_path / "new.py").write_text(TICKETS.replace(*change))
@@ -83,12 +83,11 @@ def difference(
 
 
 def outcomes(found: Difference) -> dict[str, str]:
-    """What became of the properties that are not simply kept."""
+    """Return the outcome of each property that is not simply kept."""
     return {one.name: one.outcome for one in found.properties if one.outcome != "kept"}
 
 
 def test_a_version_compared_with_itself(tmp_path: Path) -> None:
-    """No difference, and no doubt: it is the same program."""
     found = difference(tmp_path, ("one clerk", "a single clerk"))
     assert (found.exit_code, found.same_steps, found.methods, outcomes(found)) == (0, True, (), {})
 
@@ -115,8 +114,8 @@ def test_the_old_version_is_not_searched_as_deep_as_a_walk(tmp_path, monkeypatch
     assert prop.old.holds == (found.exit_code == 1) == (outcome == "lost")
 
 
-def test_a_lost_property_ends_with_1(tmp_path: Path) -> None:
-    """With the run to the first step that only the new version has."""
+def test_a_lost_property_exits_with_1(tmp_path: Path) -> None:
+    """The result has a trace to the first step that only the new version can take."""
     found = difference(tmp_path, (SERVES, "if s.served >= self.most:"))
     assert found.exit_code == 1
     assert outcomes(found)["nobody_is_served_without_a_ticket"] == "lost"
@@ -124,7 +123,7 @@ def test_a_lost_property_ends_with_1(tmp_path: Path) -> None:
     assert (found.only_new.steps, found.only_old) == (1, None)
 
 
-def test_what_can_no_longer_happen_is_lost(tmp_path: Path) -> None:
+def test_a_sometimes_that_becomes_unreachable_is_lost(tmp_path: Path) -> None:
     """A stricter guard violates no invariant; a `sometimes` notices."""
     found = difference(tmp_path, ("if s.given < self.most", "if s.given < 1"))
     assert (found.exit_code, outcomes(found)["everybody_is_served"]) == (1, "lost")
@@ -133,7 +132,7 @@ def test_what_can_no_longer_happen_is_lost(tmp_path: Path) -> None:
     assert found.only_old.steps == 2
 
 
-def test_a_change_that_does_nothing_here_has_the_same_behaviours(tmp_path: Path) -> None:
+def test_a_change_without_effect_in_this_instance_has_the_same_behaviours(tmp_path: Path) -> None:
     found = difference(tmp_path, (SERVES, "if s.served >= s.given or s.served > 8:"))
     assert (found.safety, found.same_steps) == (Safety.SAME_BEHAVIOURS, False)
 
@@ -144,7 +143,7 @@ def test_new_behaviour_that_no_property_could_reject_is_no_pass(tmp_path: Path) 
 
 
 def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
-    """Serving two at once is right only where two wait; and the invariant reads what that changes."""
+    """The new step serves two customers only if two are waiting, and the invariant reads the field that it changes."""
     more = """if s.served + 2 <= s.given:
             return evolve(s, served=s.served + 2)
         if s.served >= s.given:"""
@@ -158,7 +157,7 @@ def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
 
 
 def test_another_value_of_a_constant_is_a_change(tmp_path: Path) -> None:
-    """Of one that the protocol uses; a larger bound is none, and both versions are searched with it."""
+    """This applies to a constant of the protocol. A larger bound is not a change: both versions are searched with it."""
     found = difference(tmp_path, ("Between(1, 9)] = 1", "Between(1, 9)] = 2"))
     assert (found.same_steps, found.other_constants) == (False, (("batch", 1, 2),))
     assert found.only_new is not None
@@ -170,7 +169,7 @@ def test_another_value_of_a_constant_is_a_change(tmp_path: Path) -> None:
 
 
 def test_a_constant_that_one_version_has_is_named(tmp_path: Path) -> None:
-    """It sets nothing in the other one, and the report says so."""
+    """The constant has no effect on the other version, and the report says so."""
     change = ("    batch: Annotated[int, Between(1, 9)] = 1", "    lot: Annotated[int, Between(1, 9)] = 1")
     (tmp_path / "old.py").write_text(TICKETS)
     (tmp_path / "new.py").write_text(TICKETS.replace(*change).replace("self.batch", "self.lot"))
@@ -180,21 +179,20 @@ def test_a_constant_that_one_version_has_is_named(tmp_path: Path) -> None:
     assert "only the old version has the constant batch" in DifferenceReport((found,)).text()
 
 
-def test_another_beginning_is_a_difference(tmp_path: Path) -> None:
-    """After no step at all."""
+def test_another_initial_state_is_a_difference(tmp_path: Path) -> None:
     found = difference(tmp_path, ("return State(0, 0)", "return State(1, 0)"))
     assert [one and one.steps for one in (found.only_new, found.only_old)] == [0, 0]
     assert "after 0 steps" in DifferenceReport((found,)).text()
 
 
-def test_other_final_states_are_asked_for_again(tmp_path: Path) -> None:
-    """The steps are the same, and yet there is a deadlock."""
+def test_changed_final_states_are_rechecked_for_deadlock(tmp_path: Path) -> None:
+    """The steps are unchanged, but the new version has a deadlock."""
     found = difference(tmp_path, ("return s.served == self.most", "return s.served == 0"))
     assert (found.exit_code, outcomes(found)) == (1, {"deadlock_freedom": "lost"})
 
 
-def test_a_removed_property_is_asked_all_the_same(tmp_path: Path) -> None:
-    """Where it still holds, nobody will notice once it does not: that is no pass.  Where it fails, it is lost."""
+def test_a_removed_property_is_still_checked(tmp_path: Path) -> None:
+    """If it fails, it is lost. If it holds, the result is inconclusive, because later regressions would go unnoticed."""
     found = difference(tmp_path, ("@always", "# @always"))
     assert (found.exit_code, outcomes(found)) == (3, {"nobody_is_served_without_a_ticket": "removed"})
     worse = TICKETS.replace("@always", "# @always").replace(SERVES, "if s.served >= self.most:")
@@ -203,7 +201,7 @@ def test_a_removed_property_is_asked_all_the_same(tmp_path: Path) -> None:
 
 
 def test_a_weaker_property_hides_no_loss(tmp_path: Path) -> None:
-    """The old words are asked of the new version too."""
+    """The old definition is also checked on the new version."""
     weaker = TICKETS.replace("return s.served <= s.given", "return s.served <= self.most")
     found = difference(tmp_path, (TICKETS, weaker))
     assert (found.exit_code, outcomes(found)) == (3, {"nobody_is_served_without_a_ticket": "restated"})
@@ -212,18 +210,17 @@ def test_a_weaker_property_hides_no_loss(tmp_path: Path) -> None:
 
 
 def test_an_added_property_that_fails_is_no_pass(tmp_path: Path) -> None:
-    """The new version promises what it does not keep."""
     added = "@always\n    def few(self, s: State) -> bool:\n        return s.given < 2\n\n    @always"
     assert difference(tmp_path, ("@always", added)).exit_code == 1
 
 
-def test_other_states_are_compared_by_their_common_fields(tmp_path: Path) -> None:
+def test_different_state_classes_are_compared_by_their_common_fields(tmp_path: Path) -> None:
     found = difference(tmp_path, ("    served: Count", "    served: Count\n    closed: bool = False"))
     assert found.safety is Safety.SAME_BEHAVIOURS
 
 
 def test_a_changed_method_of_a_record_is_named_and_its_effect_shown(tmp_path: Path) -> None:
-    """Though the states of the versions are then made of different classes."""
+    """This works although the two versions then have different state classes."""
     method = "    served: Count\n\n    def waits(self) -> bool:\n        return self.served < self.given"
     old = TICKETS.replace("    served: Count", method).replace(SERVES, "if not s.waits():")
     (tmp_path / "old.py").write_text(old)
@@ -236,15 +233,14 @@ def test_a_changed_method_of_a_record_is_named_and_its_effect_shown(tmp_path: Pa
     assert (found.only_new.steps, found.only_old) == (1, None)
 
 
-def test_other_types_in_a_signature_restate_no_property(tmp_path: Path) -> None:
-    """A property is given a state, whatever its annotation says."""
+def test_a_changed_annotation_does_not_restate_a_property(tmp_path: Path) -> None:
+    """A property receives a state regardless of its annotation."""
     told = "def nobody_is_served_without_a_ticket(self, s: State) -> bool:"
     found = difference(tmp_path, (told, told.replace("s: State", 's: "State"')))
     assert (found.exit_code, outcomes(found)) == (0, {})
 
 
 def test_reports_name_the_changed_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """For people, programs and pull requests."""
     monkeypatch.chdir(tmp_path)
     Path("old.py").write_text(TICKETS)
     Path("new.py").write_text(TICKETS.replace(SERVES, "if s.served >= self.most:"))
@@ -258,15 +254,13 @@ def test_reports_name_the_changed_line(tmp_path: Path, monkeypatch: pytest.Monke
     assert "nobody_is_served_without_a_ticket" in Path("out.md").read_text()
 
 
-def test_the_worst_of_several_counts(tmp_path: Path) -> None:
-    """Something lost before something open."""
+def test_the_worst_of_several_results_decides_the_exit_code(tmp_path: Path) -> None:
     lost = difference(tmp_path, (SERVES, "if s.served >= self.most:"))
     same = difference(tmp_path, ("one clerk", "a clerk"))
     assert [DifferenceReport(each).exit_code for each in ((same, lost), (same,))] == [1, 0]
 
 
-def test_a_model_without_nodes_cannot_be_rolled_out(tmp_path: Path) -> None:
-    """--rolling is about protocols of nodes."""
+def test_rolling_needs_a_node_protocol(tmp_path: Path) -> None:
     (tmp_path / "old.py").write_text(TICKETS)
     done = CliRunner().invoke(
         group, ["diff", str(tmp_path / "old.py"), str(tmp_path / "old.py"), "--rolling"]

@@ -1,4 +1,4 @@
-"""Many mutants in one model, which one library of compiled code serves."""
+"""Many mutants are joined in one model, so that they share one compiled library."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ MUTANTS = dict(enumerate(mutants_of(TURNS), 1))
 
 
 def seen(model: Any, engine: str) -> tuple[Any, ...]:
-    """What a search says of a model, without symmetry."""
+    """Search without symmetry, and return the state counts, the violations and the action counts."""
     found = check(model, engine=engine, symmetry=False, keep_going=True)  # type: ignore[arg-type]
     return found.states, [one.name for one in found.violated], [one.taken for one in found.actions]
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_a_joined_model_is_each_of_its_mutants(engine: str) -> None:
-    """And the original, where none of them runs."""
+def test_a_joined_model_behaves_like_each_of_its_mutants(engine: str) -> None:
+    """With no mutant selected, it behaves like the original."""
     together = select_joinable(TURNS, MUTANTS, {})
     assert len(together) > 5
     family = build_schema(TURNS, together)
@@ -46,8 +46,7 @@ def test_a_joined_model_is_each_of_its_mutants(engine: str) -> None:
     assert different > 3
 
 
-def test_one_library_serves_for_all() -> None:
-    """Its text does not depend on which mutant runs."""
+def test_all_mutants_share_one_library() -> None:
     family = build_schema(TURNS, select_joinable(TURNS, MUTANTS, {}))
     libraries = {
         compiled(declare(family(**{RUNNING_MUTANT: number})), quick=True).library._loaded._name
@@ -58,12 +57,12 @@ def test_one_library_serves_for_all() -> None:
 
 @pytest.mark.parametrize("cls", [GrowOnlyCounter, ThreePhaseCommit])
 def test_methods_of_a_generic_base_can_be_joined(cls: type) -> None:
-    """Type parameters that their bodies name keep their meaning."""
+    """Type parameters in their bodies keep their meaning."""
     mutants = dict(enumerate(mutants_of(cls), 1))
     assert len(select_joinable(cls, mutants, {})) > len(mutants) // 2
 
 
-def test_one_mutant_that_does_not_compile_costs_no_other() -> None:
+def test_a_mutant_that_does_not_compile_does_not_exclude_others() -> None:
     """Only that mutant is left out, along with those of conditions that narrow a type."""
     (later,) = [one for one in steps_of(PaxosNodes) if one.name == "later"]
     mutants = dict(enumerate(mutants_of(PaxosNodes, [later]), 1))

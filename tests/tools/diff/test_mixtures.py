@@ -1,4 +1,4 @@
-"""Nodes of two versions in one cluster, and what one version does and the other does not."""
+"""Clusters that mix nodes of two versions, and steps that only one version can take."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ TRUSTS, EMPTY = CHANGES.FollowerTrustsCommit, CHANGES.EmptyHeartbeats
 
 
 def changed(old: type, new: type) -> set[str]:
-    """The names of the methods that differ, by what they say themselves."""
+    """Return the names of the methods whose own code differs."""
     same = SameCode()
     called = {one.name for cls in (old, new) for one in steps_of(cls)}
     return {
@@ -31,8 +31,8 @@ def changed(old: type, new: type) -> set[str]:
     }
 
 
-def test_changed_methods_are_those_that_say_something_else() -> None:
-    """Also one that only a version has; a method that merely calls one of them is unchanged."""
+def test_changed_methods_are_those_whose_own_code_differs() -> None:
+    """A method that only one version has is changed. A method that merely calls a changed one is not."""
     assert changed(Raft, RaftVotesTwice) == {"may_vote_for"}
     assert changed(TRUSTS, EMPTY) == {"timeout", "request", "on_append_entries", "beat"}
     assert changed(Raft, Raft) == set()
@@ -47,8 +47,7 @@ def test_a_mixture_of_two_safe_versions_is_unsafe() -> None:
 
 
 @pytest.mark.parametrize("old", [frozenset(), frozenset({Node(1), Node(2), Node(3)})])
-def test_a_mixture_of_one_version_is_that_version(old: frozenset[Node]) -> None:
-    """With the same states and steps."""
+def test_a_mixture_of_one_version_has_the_states_and_steps_of_that_version(old: frozenset[Node]) -> None:
     mixture = mixed(TRUSTS, EMPTY, SameCode())
     alone = (TRUSTS if old else EMPTY)(crashes=0, max_term=1)
     found = check(
@@ -59,8 +58,8 @@ def test_a_mixture_of_one_version_is_that_version(old: frozenset[Node]) -> None:
     assert [one.taken for one in found.actions] == [one.taken for one in expected.actions]
 
 
-def test_a_release_between_two_versions_has_methods_of_both() -> None:
-    """What is not named stays as it was."""
+def test_an_intermediate_release_has_methods_of_both_versions() -> None:
+    """Methods that are not named keep their old code."""
     between = patched(TRUSTS, EMPTY, ["on_append_entries"])
     assert changed(between, TRUSTS) == {"on_append_entries"}
     assert "timeout" in changed(between, EMPTY)
@@ -73,12 +72,13 @@ def compare_steps(old, new, states):
 
 
 @pytest.mark.parametrize(("here", "there", "steps"), [(EMPTY, TRUSTS, 4), (TRUSTS, EMPTY, 5)])
-def test_the_first_step_that_another_version_lacks_ends_the_run(here: type, there: type, steps: int) -> None:
+def test_the_trace_ends_at_the_first_step_that_the_other_version_lacks(
+    here: type, there: type, steps: int
+) -> None:
     """Only the new leader sends an entry at once; only the old heartbeat carries entries."""
     assert compare_steps(there(crashes=0), here(crashes=0), 3_000)[0].steps == steps
 
 
-def test_a_version_does_what_it_does() -> None:
-    """Compared with itself there is no difference."""
+def test_a_version_does_not_differ_from_itself() -> None:
     model = Raft(nodes=2, crashes=0, max_term=1, requests=0)
     assert compare_steps(model, model, 3_000) == (None, None, None)

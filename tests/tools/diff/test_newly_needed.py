@@ -1,4 +1,4 @@
-"""What only the new version rests on."""
+"""Assumptions that only the new version depends on."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def test_an_assumption_that_only_the_new_version_needs_is_named(tmp_path: Path) 
     assert (need["kind"], need["properties"]) == ("fairness", ["all_are_served"])
 
 
-def test_what_both_versions_need_is_not_named(tmp_path: Path) -> None:
+def test_an_assumption_that_both_versions_need_is_not_named(tmp_path: Path) -> None:
     file = tmp_path / "clerk.py"
     file.write_text(WAITS)
     text = (

@@ -130,7 +130,7 @@ def compare(old: str, new: str) -> Difference:
 
 
 def test_moved_lines_change_nothing(write: Write) -> None:
-    """Nor does a docstring."""
+    """Neither does a new docstring."""
     moved = write("new.py", SERVER + CLIENT + COUNTER, "(store):\n", '(store):\n    """Add one."""\n')
     diff = compare(write("old.py", WHOLE), moved)
     assert (diff.same_steps, diff.methods, diff.exit_code) == (True, (), 0)
@@ -145,7 +145,7 @@ def test_moved_lines_change_nothing(write: Write) -> None:
     ],
 )
 def test_a_change_outside_the_model_is_seen(write: Write, edit: tuple[str, str], changed: list[str]) -> None:
-    """In a service, in a helper coroutine, and in the default of a field."""
+    """The change may be in a service, a helper coroutine or the default of a field."""
     diff = compare(write("old.py", WHOLE), write("new.py", WHOLE, *edit))
     assert [method.name for method in diff.methods] == changed
     assert (diff.same_steps, diff.exit_code) == (False, 1)

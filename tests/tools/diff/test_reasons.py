@@ -1,4 +1,4 @@
-"""The reasons in `specs/mutants.toml` are about changes that exist; no search is needed to see that."""
+"""Every reason in `specs/mutants.toml` refers to an existing mutant. This needs no search."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ REVIEWED = sorted(
 
 
 @pytest.mark.parametrize("spec", REVIEWED)
-def test_reasons_are_about_changes_that_exist(spec: str) -> None:
-    """Whoever rewrites a condition sees at once that its reason has to follow."""
+def test_reasons_refer_to_existing_mutants(spec: str) -> None:
+    """If you rewrite a condition, this test quickly shows that its entry needs updating."""
     cls = find(spec)
     changes = [tried(one, "undecided") for one in every_mutant(cls)]
     entries = accepted_for(MutationRequest(spec), cls, "steps")

@@ -1,4 +1,4 @@
-"""Nodes of two versions in one cluster: all mixtures in one compiled model, and nodes that are upgraded while it runs."""
+"""Mixed-version clusters: one compiled model covers all mixtures, and nodes can be upgraded during a run."""
 
 from __future__ import annotations
 
@@ -29,29 +29,29 @@ CHANGED = ("boot", "may_vote", "voted")
 
 
 def seen(model: Any, engine: str = "python") -> tuple[Any, ...]:
-    """What a search says of a model, without symmetry."""
+    """Search without symmetry, and return the state counts, the violations and the action counts."""
     found = check(model, engine=engine, symmetry=False, deadlock=False, keep_going=True)  # type: ignore[arg-type]
     return found.states, [one.name for one in found.violated], [one.taken for one in found.actions]
 
 
 def joined(new: type[Any], methods: tuple[str, ...] = ()) -> Mixtures:
-    """All mixtures with the old version, as one class."""
+    """Return one model class for all mixtures with the old version."""
     found = mixtures_of(OLD, new, constants_of(new()), NODES, SameCode(), methods)
     assert found is not None
     return found
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_one_model_is_every_mixture(engine: str) -> None:
-    """With the states, steps and verdicts of a model that was written for it."""
+def test_one_model_covers_every_mixture(engine: str) -> None:
+    """It has the same states, steps and verdicts as a separate model of each mixture."""
     together, apart = joined(NEW), mixed(OLD, NEW, SameCode())
     for old in ((), NODES[:1], NODES[1:], NODES):
         assert seen(together.of(old), engine) == seen(apart(**{OLD_NODES: frozenset(old)}))
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_one_model_is_every_release(engine: str) -> None:
-    """Also those that are unsafe: a node that marks terms as the new version does, and reads them as the old one."""
+def test_one_model_covers_every_intermediate_release(engine: str) -> None:
+    """This includes unsafe releases, in which a node writes terms in the new format and reads them in the old one."""
     together, verdicts = joined(NEW, CHANGED), set()
     for first in (("may_vote",), ("boot", "voted")):
         between = patched(OLD, NEW, first)
@@ -62,15 +62,14 @@ def test_one_model_is_every_release(engine: str) -> None:
     assert verdicts == {True, False}
 
 
-def test_one_library_serves_for_all_mixtures() -> None:
-    """It is compiled once, and loaded once."""
+def test_all_mixtures_share_one_library() -> None:
     together = joined(NEW, CHANGED)
     models = [together.of(NODES[:1]), together.of(NODES[:2], ("voted",), CHANGED)]
     assert len({id(compiled(declare(model), quick=True).library) for model in models}) == 1
 
 
 def test_an_upgrade_reads_what_the_old_version_has_written() -> None:
-    """A durable field whose meaning has changed lets a node vote twice; both engines see as many states until then."""
+    """A durable field whose meaning has changed lets a node vote twice. Both engines count the same states."""
     found = [
         check(build_rolling_upgrade(OLD, NEW)(), engine=engine, deadlock=False)
         for engine in ("python", "native")
@@ -80,7 +79,7 @@ def test_an_upgrade_reads_what_the_old_version_has_written() -> None:
 
 
 def test_volatile_fields_are_lost_in_an_upgrade() -> None:
-    """A node that was upgraded has no votes of the time before, and keeps its mark."""
+    """An upgraded node loses the votes it had collected, and keeps its durable mark."""
     found = check(build_rolling_upgrade(OLD, NEW)(), deadlock=False, engine="native")
     trace = found.violated[0].trace
     assert trace is not None
@@ -95,20 +94,18 @@ def test_volatile_fields_are_lost_in_an_upgrade() -> None:
 
 
 def test_all_fixed_mixtures_are_safe_and_an_upgrade_is_not() -> None:
-    """The search goes on from the ones to the other, and says where it has found the violation."""
+    """The search tries upgrades after the fixed mixtures, and reports that the violation needs an upgrade."""
     found = rolling(NEW).mixture()
     assert found.refuted is not None
     assert (found.refuted.name, found.upgraded, found.old_nodes) == ("one_is_elected", True, NODES)
 
 
 def test_a_safe_change_can_be_rolled_out() -> None:
-    """Nothing is left open."""
     found = rolling(RELUCTANT).mixture()
     assert (found.refuted, found.stopped) == (None, None)
 
 
-def test_what_cannot_be_upgraded_is_left_open(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A cluster that was not searched is no safe one."""
+def test_a_model_that_cannot_be_upgraded_is_inconclusive(monkeypatch: pytest.MonkeyPatch) -> None:
 
     def unable(old: type[Any], new: type[Any]) -> type[Any]:
         raise SpecError("changes/no-upgrade", "the state is a number")
@@ -122,7 +119,7 @@ def test_what_cannot_be_upgraded_is_left_open(monkeypatch: pytest.MonkeyPatch) -
 
 
 def rolling(new: type[Any]) -> Rolling:
-    """The old version and another one in one cluster."""
+    """Return the check of a cluster that mixes the old version with `new`."""
     searching = Searching(ComparisonRequest(rolling=True))
     return Rolling(OLD, new, new(), ("one_is_elected",), searching, SameCode())
 
@@ -136,8 +133,8 @@ GREETS = (
 """What a version with one more message says instead."""
 
 
-def test_a_message_that_only_one_version_knows_is_no_fault_of_a_spec(tmp_path: Path) -> None:
-    """An old node fails on it, so all nodes have to know it before one sends it."""
+def test_a_message_that_only_one_version_knows_is_not_a_spec_error(tmp_path: Path) -> None:
+    """An old node fails on the message, so every node must be able to receive it before any node sends it."""
     plain = (Path(__file__).parent / "ballots.py").read_text().partition("@frozen\nclass NextTerm")[0]
     plain = plain.replace("w: World[Node, Voter, Ask | Vote, Timer]", "w: World")
     greets = plain
@@ -162,7 +159,7 @@ def test_a_message_that_only_one_version_knows_is_no_fault_of_a_spec(tmp_path: P
 
 
 @pytest.mark.parametrize(("new", "expected"), [(RELUCTANT, True), (NEW, False)])
-def test_upgrades_at_the_beginning_make_a_mixture(new: type[Any], expected: bool) -> None:
-    """But not where the new version reads another meaning into a field that the old one has written."""
+def test_upgrades_in_the_initial_state_give_a_mixture(new: type[Any], expected: bool) -> None:
+    """The exception is a new version that reinterprets a field that the old version has written."""
     mixture = mixed(OLD, new, SameCode())(**{OLD_NODES: frozenset(NODES[:1])})
     assert reaches_initial_state(build_rolling_upgrade(OLD, new)(), NODES[1:], mixture) is expected

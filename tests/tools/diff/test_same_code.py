@@ -1,4 +1,4 @@
-"""When two definitions say the same: what a change could hide behind an unchanged text."""
+"""`SameCode` detects changes that leave the text of a function unchanged."""
 
 from __future__ import annotations
 
@@ -39,35 +39,33 @@ _numbers = itertools.count()
 
 
 def asked(folder: Path, text: str) -> Any:
-    """The function `asked` of a file with this text."""
+    """Load a file with this text and return its function `asked`."""
     file = folder / f"version{next(_numbers)}.py"
     file.write_text(text)
     return load_file(file).asked
 
 
 @pytest.mark.parametrize("what", BESIDE)
-def test_what_a_function_reads_is_a_part_of_it(tmp_path: Path, what: str) -> None:
-    """Whatever it reads it through."""
+def test_a_change_to_a_value_that_a_function_reads_is_detected(tmp_path: Path, what: str) -> None:
     one, other = (asked(tmp_path, BESIDE[what].format(v=value)) for value in (0, 1))
     assert one() != other()
     assert not SameCode().values(one, other)
 
 
 @pytest.mark.parametrize("what", BESIDE)
-def test_an_unchanged_file_says_the_same(tmp_path: Path, what: str) -> None:
-    """Though Python makes other objects of it, and a docstring or a comment has come in."""
+def test_a_reloaded_file_has_the_same_code(tmp_path: Path, what: str) -> None:
+    """Python creates new objects, and a docstring and a comment were added."""
     text = BESIDE[what].format(v=1)
     one, other = (asked(tmp_path, each) for each in (text, f'"""A file."""\n# Changed.\n{text}'))
     assert SameCode().values(one, other)
 
 
-def test_functions_that_call_each_other_are_compared() -> None:
-    """Without an end to it only if nothing differs."""
+def test_mutually_recursive_functions_are_compared() -> None:
     assert SameCode().values(_even, _even)
     assert not SameCode().values(_even, _odd)
 
 
-def test_a_cycle_does_not_leave_a_wrong_answer_behind(tmp_path: Path) -> None:
+def test_a_cycle_does_not_cache_a_wrong_answer(tmp_path: Path) -> None:
     """`helper` is compared while `asked` is still assumed to be the same."""
     text = "def helper():\n    return asked(0)\ndef asked(n=1):\n    return (n and helper()) or abs(VALUE)\nVALUE = {v}"
     one, other = (asked(tmp_path, text.format(v=value)) for value in (0, 1))

@@ -1,4 +1,4 @@
-"""Names of variables mean nothing; which variable stands where means something."""
+"""Programs are compared up to the renaming of variables."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ class State:""",
     ],
 )
 def test_a_renamed_variable_is_no_change(tmp_path: Path, change: tuple[str, str], same: bool) -> None:
-    """The same program with other names, and another one with the same names."""
+    """Consistent renaming gives the same program. Using the same names in other positions does not."""
     assert LOCALS != TICKETS
     Path(tmp_path, "old.py").write_text(LOCALS)
     head, mark, tail = LOCALS.partition("    def serves")

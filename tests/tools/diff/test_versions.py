@@ -1,4 +1,4 @@
-"""Two versions of a spec side by side: from files, from the library and from git revisions."""
+"""Loading two versions of a spec from files, from the library and from git revisions."""
 
 from __future__ import annotations
 
@@ -70,11 +70,11 @@ def limit() -> int:
 
 @pytest.fixture
 def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A repository with one commit, in which the test runs."""
+    """Create a repository with one commit, and make it the working directory."""
     (tmp_path / "ledger.py").write_text(LEDGER)
     (tmp_path / "amounts.py").write_text(AMOUNTS)
     monkeypatch.chdir(tmp_path)
-    monkeypatch.delitem(sys.modules, "amounts", raising=False)  # that of the test before
+    monkeypatch.delitem(sys.modules, "amounts", raising=False)  # left by the previous test
     git("init", "--quiet")
     git("add", ".")
     git("commit", "--quiet", "--message", "Begin")
@@ -82,13 +82,13 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def git(*arguments: str) -> None:
-    """Run git here, as somebody whose settings do not matter."""
+    """Run git with a fixed author and without commit signing."""
     who = ["-c", "user.name=Ann", "-c", "user.email=ann@example.org", "-c", "commit.gpgsign=false"]
     subprocess.run(["git", *who, *arguments], check=True)
 
 
 def compared(old: str, new: str) -> tuple[bool, list[str], bool]:
-    """Whether two versions have the same states, what they changed, and whether their steps are the same."""
+    """Return whether the state types match, the changed methods, and whether the steps match."""
     here, there = two_versions(old, new)
     same = SameCode()
     models = declare(here.cls()), declare(there.cls())
@@ -97,14 +97,14 @@ def compared(old: str, new: str) -> tuple[bool, list[str], bool]:
 
 
 def test_an_unchanged_file_is_the_same_program(project: Path) -> None:
-    """Comments, docstrings and blank lines mean nothing."""
+    """Comments, docstrings and blank lines are ignored."""
     text = LEDGER.replace('"""Take one more."""', '"""Take another one."""  # and one more')
     (project / "ledger.py").write_text("\n\n" + text)
     assert compared("HEAD:ledger.py", "ledger.py") == (True, [], True)
 
 
 def test_a_changed_guard_is_a_changed_method(project: Path) -> None:
-    """States of both versions are made of the same classes, so that they can be compared."""
+    """Both versions share their state classes, so that their states can be compared."""
     (project / "ledger.py").write_text(LEDGER.replace("s.held < limit()", "s.held <= limit()"))
     assert compared("HEAD:ledger.py", "ledger.py:Ledger") == (True, ["pays_in"], False)
 
@@ -116,23 +116,22 @@ def test_imports_of_a_revision_come_from_that_revision(project: Path) -> None:
 
 
 def test_a_copy_of_a_file_is_another_version(project: Path) -> None:
-    """As people do who try something: cp ledger.py mine.py."""
+    """This is the usual way to experiment: `cp ledger.py mine.py`."""
     (project / "mine.py").write_text(
         LEDGER.replace("evolve(s, phase=Phase.CLOSED)", "State(Phase.CLOSED, 0)")
     )
     assert compared("ledger.py", "mine.py") == (True, ["closes"], False)
 
 
-def test_another_state_is_seen(project: Path) -> None:
-    """A class that says something else stays another one."""
+def test_a_changed_state_class_is_detected(project: Path) -> None:
     (project / "ledger.py").write_text(
         LEDGER.replace("    held: Amount", "    held: Amount\n    fee: Amount = 0")
     )
     assert compared("HEAD:ledger.py", "ledger.py")[0] is False
 
 
-def test_a_revision_is_told_from_a_spec(project: Path) -> None:
-    """What is both an id of the library and a branch is the id."""
+def test_a_revision_is_distinguished_from_a_spec(project: Path) -> None:
+    """A name that is both a library id and a branch means the library spec."""
     git("branch", "raft")
     git("branch", "old")
     assert [is_revision(text) for text in ("raft", "old", "HEAD", "ledger.py", "nothing")] == [
@@ -150,23 +149,21 @@ def test_a_revision_is_told_from_a_spec(project: Path) -> None:
         ("HEAD:ledger.py:Other", "call/unknown-model"),
     ],
 )
-def test_what_git_does_not_have_is_said(project: Path, spec: str, code: str) -> None:
-    """With the part of the argument that is wrong."""
+def test_a_missing_revision_or_file_is_an_error(project: Path, spec: str, code: str) -> None:
     with pytest.raises(CallError) as caught:
         two_versions(spec, "ledger.py")
     assert caught.value.problem.code == code
 
 
-def test_a_model_alone_is_compared_with_its_origin() -> None:
-    """A broken variant with what it is a variant of."""
+def test_a_single_variant_is_compared_with_its_base() -> None:
     old, new = version_and_origin("raft-votes-twice")
     assert (old.given, new.given) == ("raft", "raft-votes-twice")
     with pytest.raises(CallError, match="has no base model to compare with"):
         version_and_origin("raft")
 
 
-def test_neighbours_of_two_versions_may_have_one_name(tmp_path: Path) -> None:
-    """As in two copies of a folder."""
+def test_two_versions_may_import_different_modules_of_the_same_name(tmp_path: Path) -> None:
+    """This happens with two copies of a folder."""
     for folder, limit in (("v1", 2), ("v2", 3)):
         (tmp_path / folder).mkdir()
         (tmp_path / folder / "ledger.py").write_text(LEDGER)
@@ -176,8 +173,7 @@ def test_neighbours_of_two_versions_may_have_one_name(tmp_path: Path) -> None:
     assert found == [True, False]
 
 
-def test_a_mistyped_revision_gets_the_near_ones(project: Path) -> None:
-    """And no list of all specs."""
+def test_a_mistyped_revision_gets_a_suggestion(project: Path) -> None:
     git("branch", "release-2")
     with pytest.raises(CallError) as raised:
         version_and_origin("relaese-2")

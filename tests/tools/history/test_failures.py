@@ -1,4 +1,4 @@
-"""What failed, and was seen all the same, is named: for every object, and only if it explains the answers."""
+"""A failed operation whose effect was observed is named, for every object, but only if it explains the responses."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ SEEN: dict[str, tuple[tuple[str, Any], tuple[str, Any]]] = {
 
 
 def pair(name: str) -> list[Operation]:
-    """An operation that failed, and one that shows its effect."""
+    """Return a failed operation and one that observes its effect."""
     (change, value), (ask, answer) = SEEN[name]
     call = [["r", "x", None]] if name == "transactions" else None
     return [
@@ -37,7 +37,7 @@ def pair(name: str) -> list[Operation]:
 
 @pytest.mark.parametrize("model", LOCAL)
 @pytest.mark.parametrize("name", SEEN)
-def test_what_failed_and_was_seen_is_named(name: str, model: str) -> None:
+def test_a_failed_operation_whose_effect_was_observed_is_named(name: str, model: str) -> None:
     found = judge(pair(name), object=name, model=model).violation
     assert found is not None
     assert found.failed == pair(name)[0]
@@ -46,7 +46,7 @@ def test_what_failed_and_was_seen_is_named(name: str, model: str) -> None:
     assert found.why[0].endswith("of process 1 shows its effect")
 
 
-def test_a_swap_that_failed_needs_what_was_written_before() -> None:
+def test_a_failed_cas_is_named_when_an_earlier_write_enabled_it() -> None:
     found = judge(
         [
             Operation(0, "write", 1, called=0, returned=1),
@@ -59,8 +59,8 @@ def test_a_swap_that_failed_needs_what_was_written_before() -> None:
 
 
 @pytest.mark.parametrize("name", ["cas-register", "set", "queue", "lock", "transactions"])
-def test_an_operation_that_is_named_would_explain_the_answers(name: str) -> None:
-    """Some that took effect are said to have failed."""
+def test_the_named_operation_would_explain_the_responses(name: str) -> None:
+    """Some operations that took effect are recorded as failed."""
     met = 0
     for seed in range(250):
         random = Random(seed)

@@ -1,4 +1,4 @@
-"""Histories of the literature and of practice; the verdicts that each must get stand in its name."""
+"""Histories from the literature and from practice. Each file name gives the expected verdicts."""
 
 from __future__ import annotations
 
@@ -27,15 +27,15 @@ def test_a_history_gets_the_verdict_in_its_name(file: Path, word: str) -> None:
     assert found.unknown is None
 
 
-def test_a_key_that_is_a_number_has_a_beginning() -> None:
-    """In JSON it can only be named by a text."""
+def test_a_numeric_key_can_have_an_initial_value() -> None:
+    """JSON can only write such a key as a string."""
     read = [Operation(0, "get", key=0, result=5, called=0, returned=1)]
     assert judge(read, object="kv", initial={"0": 5}).holds
     assert judge(read, object="kv", initial={0: 5}).holds
     assert not judge(read, object="kv", initial={"0": 4}).holds
 
 
-def test_a_key_that_is_a_number_here_and_a_text_there_is_told() -> None:
+def test_a_key_used_as_both_number_and_string_gets_a_note() -> None:
     found = judge(
         [
             Operation(0, "put", 5, key=1, called=0, returned=1),
@@ -57,7 +57,7 @@ SILENT = {
 
 @pytest.mark.parametrize("model", ["linearizable", "serialisable"])
 @pytest.mark.parametrize("name", SILENT)
-def test_a_history_in_which_nobody_asked_says_nothing(name: str, model: str) -> None:
+def test_a_history_without_reads_is_inconclusive(name: str, model: str) -> None:
     changes = [
         Operation(0, f, value, called=place, returned=place + 0.5)
         for place, (f, value) in enumerate(SILENT[name])
@@ -68,7 +68,7 @@ def test_a_history_in_which_nobody_asked_says_nothing(name: str, model: str) -> 
     assert found.exit_code == 3
 
 
-def test_a_bank_whose_beginning_is_known_can_be_overdrawn_unseen() -> None:
+def test_known_initial_balances_reveal_an_overdraft_without_a_read() -> None:
     transfer = Operation(0, "transfer", {"from": "a", "to": "b", "amount": 5}, called=0, returned=1)
     assert not judge([transfer], initial={"a": 4, "b": 0}).holds
     assert judge([transfer], initial={"a": 5, "b": 0}).holds

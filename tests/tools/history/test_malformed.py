@@ -1,4 +1,4 @@
-"""A file that is no history is told so, with its place and what to write instead; nothing in it is guessed."""
+"""A malformed history is refused with a location and a remedy. The reader never guesses."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ WRONG = {
 
 
 @pytest.mark.parametrize("text", WRONG, ids=range(len(WRONG)))
-def test_what_is_no_history_is_told_with_its_line(text: str, tmp_path: Path) -> None:
+def test_a_malformed_history_is_refused_at_its_line(text: str, tmp_path: Path) -> None:
     code, line = WRONG[text]
     (tmp_path / "h.jsonl").write_text(text)
     with pytest.raises(CallError) as caught:
@@ -53,7 +53,7 @@ def test_what_is_no_history_is_told_with_its_line(text: str, tmp_path: Path) -> 
 
 
 def read(tmp_path: Path, *events: str) -> str:
-    """A history of one process: pairs of calls and answers, `f value result` in JSON."""
+    """Write a history of one process and return its path. Each event is `f value result`, with values in JSON."""
     lines = []
     for event in events:
         f, value, result = event.split(" ")
@@ -63,14 +63,14 @@ def read(tmp_path: Path, *events: str) -> str:
     return str(tmp_path / "h.jsonl")
 
 
-def test_json_is_json_whatever_it_says(tmp_path: Path) -> None:
-    """Nor does a long value take long."""
+def test_json_that_contains_jepsen_log_text_is_read_as_json(tmp_path: Path) -> None:
+    """The value is also a megabyte long, which must not slow the reader down."""
     value = '"jepsen.util - 0 :invoke :read nil' + "x" * 1_000_000 + '"'
     (tmp_path / "h.jsonl").write_text(CALL.replace("1}", f"{value}}}") + OK.replace("1}", f"{value}}}"))
     assert len(read_history(tmp_path / "h.jsonl").operations) == 1
 
 
-def test_an_empty_text_may_be_nothing_or_not(tmp_path: Path) -> None:
+def test_an_empty_string_makes_the_object_ambiguous(tmp_path: Path) -> None:
     history = read_history(read(tmp_path, 'put "a" "a"', 'get null ""'))
     with pytest.raises(CallError, match="several objects"):
         judge(history.operations)
@@ -94,7 +94,7 @@ MEANINGLESS = {
 
 
 @pytest.mark.parametrize("events", MEANINGLESS, ids=range(len(MEANINGLESS)))
-def test_operations_that_mean_nothing_are_told(events: tuple[str, ...], tmp_path: Path) -> None:
+def test_meaningless_operations_are_refused(events: tuple[str, ...], tmp_path: Path) -> None:
     code, named = MEANINGLESS[events]
     history = read_history(read(tmp_path, *events))
     with pytest.raises(CallError) as caught:
@@ -103,6 +103,6 @@ def test_operations_that_mean_nothing_are_told(events: tuple[str, ...], tmp_path
 
 
 def test_true_is_not_one(tmp_path: Path) -> None:
-    """Python takes them for equal, and JSON does not."""
+    """They are equal in Python, but not in JSON."""
     history = read_history(read(tmp_path, "write 1 1", "read null true"))
     assert not judge(history.operations).holds

@@ -1,4 +1,4 @@
-"""The judge agrees with the definitions on thousands of small histories of every object, for every model."""
+"""The history checker agrees with brute force on thousands of small histories, for every object and model."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ INITIAL = {"bank": {"a": 2, "b": 1}}
 
 
 def compare(name: str, model: str, seeds: range, many: int, keys: int, versions: bool = False) -> set[bool]:
-    """The verdicts that came up; each is the one of the definition."""
+    """Compare the checker with brute force on random histories, and return the verdicts that occurred."""
     met = set()
     for seed in seeds:
         operations = history(name, Random(seed), many, keys, versions)
@@ -34,21 +34,21 @@ def compare(name: str, model: str, seeds: range, many: int, keys: int, versions:
 
 
 @pytest.mark.parametrize(("name", "model"), CASES)
-def test_one_object_is_judged_as_by_trying_every_order(name: str, model: str) -> None:
+def test_one_object_agrees_with_brute_force(name: str, model: str) -> None:
     assert compare(name, model, range(300), 5, keys=1) == {True, False}
 
 
 @pytest.mark.parametrize("model", LOCAL)
-def test_two_keys_are_judged_as_by_trying_every_order(model: str) -> None:
+def test_two_keys_agree_with_brute_force(model: str) -> None:
     assert compare("register", model, range(300), 5, keys=2) == {True, False}
 
 
 @pytest.mark.parametrize("model", LOCAL)
-def test_versions_are_judged_as_by_trying_every_order(model: str) -> None:
+def test_versions_agree_with_brute_force(model: str) -> None:
     assert compare("kv", model, range(300), 4, keys=1, versions=True) == {True, False}
 
 
-def test_causal_consistency_is_judged_as_by_trying_every_causal_order() -> None:
+def test_causal_consistency_agrees_with_brute_force() -> None:
     met = set()
     for seed in range(600):
         operations = history("register", Random(seed), 4, keys=1 + seed % 2)
@@ -60,8 +60,8 @@ def test_causal_consistency_is_judged_as_by_trying_every_causal_order() -> None:
 
 
 @pytest.mark.parametrize("model", LOCAL)
-def test_a_queue_may_begin_with_something_in_it(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also with what is put in again later."""
+def test_a_queue_may_have_initial_contents(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The initial values may also be enqueued again later."""
     for first in ((1,), (2, 1)):
         monkeypatch.setitem(brute.START, "queue", first)
         monkeypatch.setitem(INITIAL, "queue", [*first])
@@ -69,8 +69,8 @@ def test_a_queue_may_begin_with_something_in_it(model: str, monkeypatch: pytest.
 
 
 @pytest.mark.parametrize("model", LOCAL)
-def test_texts_that_are_put_together_of_longer_parts(model: str) -> None:
-    """Some can be cut in one way only, and some cannot."""
+def test_appends_of_longer_strings_agree_with_brute_force(model: str) -> None:
+    """Some results split into their appended parts in only one way, and others are ambiguous."""
     met = set()
     for seed in range(800, 1200):
         random = Random(seed)
@@ -92,7 +92,7 @@ def test_texts_that_are_put_together_of_longer_parts(model: str) -> None:
 @pytest.mark.parametrize("keys", ["XY", "xy", "xY"])
 @pytest.mark.parametrize("model", LOCAL)
 def test_transactions_that_write_each_value_once(model: str, keys: str) -> None:
-    """Then who read from whom decides, and no search."""
+    """The reads-from relation then decides the verdict without a search."""
     met = set()
     for seed in range(400):
         random, values = Random(seed), count(1)

@@ -1,4 +1,4 @@
-"""Queues: two operations that contradict each other are found without a search, and never where there is an order."""
+"""Queues: contradictory operations are found without a search, and never in a linearizable history."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.tools.history.test_violations import with_free
 
 
 @pytest.mark.parametrize("once", [True, False])
-def test_who_overtook_whom_has_no_order(once: bool) -> None:
+def test_a_reported_overtaking_is_not_linearizable(once: bool) -> None:
     met = 0
     for seed in range(200):
         values = count(1)
@@ -41,8 +41,8 @@ def test_who_overtook_whom_has_no_order(once: bool) -> None:
     assert met > 5
 
 
-def test_what_is_lost_in_a_long_history_is_found() -> None:
-    """5 processes put in values at once, and later take them out; one value is missing, and the queue was found empty."""
+def test_a_lost_value_in_a_long_history_is_found() -> None:
+    """Five processes enqueue concurrently and later dequeue. One value is missing when the queue is found empty."""
     into = [Operation(place % 5, "enqueue", place, called=place, returned=place + 4) for place in range(600)]
     out = [
         Operation(

@@ -1,4 +1,4 @@
-"""The same history in each form in which people have it, and what a text that is none looks like."""
+"""Every supported format gives the same history, and other input gets a clear error."""
 
 from __future__ import annotations
 
@@ -178,7 +178,7 @@ STRANGE = {
 
 
 @pytest.mark.parametrize("text", STRANGE)
-def test_what_is_no_history_is_called_by_its_name(text: str, tmp_path: Path) -> None:
+def test_the_error_says_what_kind_of_file_it_got(text: str, tmp_path: Path) -> None:
     assert STRANGE[text] in str(refusal(text, tmp_path))
 
 
@@ -194,7 +194,7 @@ def test_what_is_no_history_is_called_by_its_name(text: str, tmp_path: Path) -> 
         ({"process": 0, "Process": 1, "type": "invoke", "f": "read"}, "twice"),
     ],
 )
-def test_a_field_that_matters_is_not_lost_without_a_word(
+def test_a_relevant_field_is_not_silently_dropped(
     fields: dict[str, object], words: str, tmp_path: Path
 ) -> None:
     assert words in str(refusal(json.dumps(fields), tmp_path))
@@ -205,8 +205,8 @@ def test_a_second_history_is_not_dropped(form: str, tmp_path: Path) -> None:
     assert "unexpected text after the end" in str(refusal(f"{FORMS[form]}\n{FORMS[form]}", tmp_path))
 
 
-def test_fields_of_other_things_are_left_alone(tmp_path: Path) -> None:
-    """Also where one of them is the plural of a field."""
+def test_unrelated_fields_are_ignored(tmp_path: Path) -> None:
+    """This includes fields whose name is the plural of a known field."""
     text = lines(*(in_json(event, keys=["x"], versions=[1], latency=2) for event in EVENTS))
     (tmp_path / "h").write_text(text)
     assert read_history(tmp_path / "h").operations == READ
@@ -221,8 +221,8 @@ def test_transactions_need_no_name_for_their_operation(tmp_path: Path) -> None:
     assert (one.f, one.value) == ("txn", [[":append", 4, 1], [":r", 5, None]])
 
 
-def test_a_client_that_goes_on_after_info_is_a_new_process(tmp_path: Path) -> None:
-    """Its lost write may still take effect, and the next one does not wait for that."""
+def test_a_client_that_continues_after_info_is_a_new_process(tmp_path: Path) -> None:
+    """Its pending write may still take effect, even after its next operation."""
     text = [in_json({"process": 3, "type": kind, "f": "write", "value": value})
             for value in (1, 2, 3) for kind in ("invoke", "info" if value < 3 else "ok")]  # fmt: skip
     (tmp_path / "h").write_text(lines(*text))
@@ -231,20 +231,20 @@ def test_a_client_that_goes_on_after_info_is_a_new_process(tmp_path: Path) -> No
     assert "counts as a new process" in history.notes[0]
 
 
-def test_a_lock_is_not_given_to_a_client_that_was_lost(tmp_path: Path) -> None:
+def test_a_lock_client_cannot_continue_after_info(tmp_path: Path) -> None:
     text = [in_json({"process": 3, "type": kind, "f": f})
             for f, kind in (("acquire", "invoke"), ("acquire", "info"), ("release", "invoke"))]  # fmt: skip
     assert "a lock belongs to a process" in str(refusal(lines(*text), tmp_path))
 
 
-def test_a_mistake_in_an_array_is_shown_where_it_stands(tmp_path: Path) -> None:
+def test_an_error_in_an_array_is_reported_at_its_line(tmp_path: Path) -> None:
     found = refusal(json.dumps([*EVENTS, {"process": 1}], indent=1), tmp_path).problem.at
     assert found is not None
     assert found.line == 2 + sum(len(json.dumps(event, indent=1).splitlines()) for event in EVENTS)
 
 
-def test_what_json_lacks_does_no_harm_in_fields_that_nobody_looks_at(tmp_path: Path) -> None:
-    """Python writes NaN, and some loggers write a name twice."""
+def test_invalid_json_is_tolerated_in_ignored_fields(tmp_path: Path) -> None:
+    """Python writes NaN, and some loggers write a key twice."""
     call = '{"process": 0, "type": "invoke", "f": "write", "value": 1, "latency": NaN, "a": [1, {"b": -Infinity}], "tag": 1, "tag": 2}'
     answer = '{"process": 0, "type": "ok", "f": "write", "value": 1}'
     for text in (
@@ -259,8 +259,8 @@ def test_what_json_lacks_does_no_harm_in_fields_that_nobody_looks_at(tmp_path: P
 
 
 @pytest.mark.parametrize("value", ["NaN", '{"a": 1, "a": 2}'])
-def test_what_json_lacks_is_refused_where_it_counts(tmp_path: Path, value: str) -> None:
-    """Two NaN are not equal, and of two values nobody knows which was meant."""
+def test_invalid_json_is_refused_in_relevant_fields(tmp_path: Path, value: str) -> None:
+    """NaN is not equal to itself, and a duplicate key is ambiguous."""
     file = tmp_path / "history.json"
     file.write_text(f'{{"process": 0, "type": "invoke", "f": "write", "value": {value}}}')
     with pytest.raises(CallError, match=r"NaN is not a valid JSON number|it gives \"a\" twice"):

@@ -1,4 +1,4 @@
-"""Whatever a file holds, it is read or refused; and what was written is read back."""
+"""Any input is either read or cleanly refused, and written histories are read back unchanged."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def read(text: str) -> list[tuple[Any, ...]]:
 
 
 def in_edn(value: Any) -> str:
-    """With names as keywords, as Jepsen has them."""
+    """Format a value as EDN, with names as keywords, as Jepsen does."""
     return "{" + ", ".join(f":{name} {format_edn(item)}" for name, item in value.items()) + "}"
 
 
@@ -120,8 +120,8 @@ def test_any_bytes_are_decoded_or_refused(content: bytes) -> None:
         decode(content)
 
 
-def test_forms_that_differ_are_told_apart() -> None:
-    """Also where Python takes them for equal, or where JSON has no such value."""
+def test_different_values_stay_distinct() -> None:
+    """This includes values that are equal in Python, and values that JSON cannot express."""
     text = '1 true "1" 1/3 "1/3" ##NaN "##NaN" ##Inf #inst "1" #uuid "1" [#inst "1"] #{1 true} #{1} {1 2, true 3} {[1] 2} nil "nil"'
     values = [same(value) for value, _ in parse_forms(text)]
     again = [same(value) for value, _ in parse_forms(text)]

@@ -1,4 +1,4 @@
-"""Sets: what is decided without a search is what trying every order says, and long histories are quick."""
+"""Sets: verdicts that need no search agree with brute force, and long histories are checked quickly."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tests.tools.history.test_oracle import LOCAL
 
 
 def growing(seed: int, *, once: bool, many: int = 6) -> list[Operation]:
-    """A random history without `remove`, in which some reads lack or have something; with `once`, each value is added once."""
+    """Return a random history without `remove`, with some wrong reads. With `once`, each value is added once."""
     values = count(1)
 
     def call(random: Random) -> tuple[str, int | None]:
@@ -41,7 +41,7 @@ def growing(seed: int, *, once: bool, many: int = 6) -> list[Operation]:
 
 @pytest.mark.parametrize("once", [True, False])
 @pytest.mark.parametrize("model", LOCAL)
-def test_a_set_that_only_grows_is_judged_as_by_trying_every_order(model: str, once: bool) -> None:
+def test_a_grow_only_set_agrees_with_brute_force(model: str, once: bool) -> None:
     met = set()
     for seed in range(250):
         operations = growing(seed, once=once)
@@ -53,7 +53,7 @@ def test_a_set_that_only_grows_is_judged_as_by_trying_every_order(model: str, on
 
 
 @pytest.mark.parametrize("once", [True, False])
-def test_what_sorting_shows_is_an_order_or_a_contradiction_whatever_the_others_did(once: bool) -> None:
+def test_sorting_gives_a_valid_order_or_a_real_contradiction(once: bool) -> None:
     met = {"order": 0, "contradiction": 0}
     for seed in range(300):
         operations = growing(seed, once=once)
@@ -84,7 +84,7 @@ def test_what_sorting_shows_is_an_order_or_a_contradiction_whatever_the_others_d
 
 
 def long_set(adds: int, every: int) -> list[Operation]:
-    """Adds that overlap, and after each so many of them a read of all that had returned."""
+    """Return overlapping adds, with a read after every `every` of them."""
     found = []
     for place in range(adds):
         at = 10 * place
@@ -112,7 +112,7 @@ def test_long_histories_need_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def events(*lines: str) -> str:
-    """Events of EDN from `process type f value`."""
+    """Convert lines of the form `process type f value` to EDN events."""
     parts = [line.split(" ", 3) for line in lines]
     return "".join(f"{{:process {p}, :type :{t}, :f :{f}, :value {v}}}\n" for p, t, f, v in parts)
 
@@ -158,7 +158,7 @@ WRONG = {
 
 
 @pytest.mark.parametrize("why", WRONG)
-def test_what_became_of_a_value_is_said(why: str, tmp_path: Path) -> None:
+def test_the_explanation_says_what_happened_to_a_value(why: str, tmp_path: Path) -> None:
     (tmp_path / "h.edn").write_text(events(*WRONG[why]))
     found = judge(read_history(tmp_path / "h.edn").operations).violation
     assert found is not None

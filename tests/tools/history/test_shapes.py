@@ -1,4 +1,4 @@
-"""What Jepsen's tests write down is judged as what it means, and a note says so."""
+"""The shapes of operations in Jepsen's workloads are recognised, and a note says how they were interpreted."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.tools.history import brute
 
 
 def judged(folder: Path, *lines: str, **how: str) -> Judgement:
-    """The verdict on events of EDN, written as `process type f value`."""
+    """Check EDN events that are written as `process type f value`."""
     parts = [line.split(" ", 3) for line in lines]
     said = "".join(f"{{:process {p}, :type :{t}, :f :{f}, :value {v}}}\n" for p, t, f, v in parts)
     (folder / "h.edn").write_text(said)
@@ -31,7 +31,7 @@ WRITES = (
 
 @pytest.mark.parametrize("second", ["[[:r 1 1] [:r 0 nil]]", "[[:r 1 1] [:r 0 1]]"])
 def test_lists_of_micro_operations_are_transactions_under_any_name(second: str, tmp_path: Path) -> None:
-    """A long fork is not serialisable; a reader who sees both writes is."""
+    """A long fork is not serializable, but a read that sees both writes is."""
     found = judged(
         tmp_path,
         *WRITES,
@@ -60,7 +60,9 @@ ETCD = (
 @pytest.mark.parametrize(
     ("answer", "right"), [("[2 4]", True), ("[1 3]", False), ("[1 4]", False), ("[nil 4]", True)]
 )
-def test_versions_beside_values_are_those_of_a_store(answer: str, right: bool, tmp_path: Path) -> None:
+def test_pairs_of_version_and_value_are_checked_as_a_versioned_store(
+    answer: str, right: bool, tmp_path: Path
+) -> None:
     found = judged(tmp_path, *ETCD, f"2 ok read [5 {answer}]")
     assert (found.object, found.holds) == ("kv", right)
     assert "a version and a value" in found.notes[-1]
@@ -77,7 +79,7 @@ def test_versions_need_no_keys(answer: list[int | None], right: bool) -> None:
     assert (found.object, found.holds) == ("kv", right)
 
 
-def test_pairs_that_were_written_are_values_and_no_versions(tmp_path: Path) -> None:
+def test_written_pairs_are_plain_values_and_not_versions(tmp_path: Path) -> None:
     found = judged(
         tmp_path, "0 invoke write [1 2]", "0 ok write [1 2]", "1 invoke read nil", "1 ok read [1 2]"
     )
@@ -91,7 +93,7 @@ def test_rows_that_were_written_and_read_together_are_a_set(rows: str, right: bo
     assert (found.object, found.holds) == ("set", right)
 
 
-def test_another_name_for_reading_everything_is_understood(tmp_path: Path) -> None:
+def test_final_read_is_treated_as_read(tmp_path: Path) -> None:
     found = judged(
         tmp_path, "0 invoke add 1", "0 ok add 1", "0 invoke final-read nil", "0 ok final-read #{1}"
     )
@@ -100,7 +102,7 @@ def test_another_name_for_reading_everything_is_understood(tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("f", ["send", "insert", "inc", "watch", "lock"])
-def test_what_is_not_judged_is_said_with_what_comes_closest(f: str, tmp_path: Path) -> None:
+def test_an_unsupported_operation_is_refused_with_the_closest_object(f: str, tmp_path: Path) -> None:
     with pytest.raises(CallError) as caught:
         judged(tmp_path, f"0 invoke {f} 1", f"0 ok {f} 1")
     problem = caught.value.problem
@@ -108,11 +110,11 @@ def test_what_is_not_judged_is_said_with_what_comes_closest(f: str, tmp_path: Pa
     assert "closest object is" in problem.instead
 
 
-# -- queues that are emptied --
+# -- drains --
 
 
 def draining(seed: int) -> list[Operation]:
-    """A random history of a queue in which `drain` takes one out at a time, until it finds nothing; some answers are altered."""
+    """Return a random queue history with some altered responses. `drain` dequeues until the queue is empty."""
     random = Random(seed)
     queue: list[int] = []
     running: dict[int, tuple[Operation, list[int] | None]] = {}
@@ -145,7 +147,7 @@ def draining(seed: int) -> list[Operation]:
 
 
 def apart(operations: list[Operation]) -> list[Operation]:
-    """Each `drain` by its definition; one without an answer may have taken out anything."""
+    """Expand each `drain` into dequeues. A pending drain may have removed any values."""
     found = []
     for each in operations:
         if each.f != "drain":
@@ -159,7 +161,7 @@ def apart(operations: list[Operation]) -> list[Operation]:
 
 
 @pytest.mark.parametrize("model", ["linearizable", "sequential"])
-def test_a_queue_that_is_emptied_is_judged_as_by_trying_every_order(model: str) -> None:
+def test_a_queue_with_drains_agrees_with_brute_force(model: str) -> None:
     met = set()
     for seed in range(400):
         operations = draining(seed)
@@ -172,13 +174,13 @@ def test_a_queue_that_is_emptied_is_judged_as_by_trying_every_order(model: str) 
 
 
 @pytest.mark.parametrize(("answer", "right"), [([1, 2], True), ([2, 1], False)])
-def test_what_one_drain_gives_keeps_its_order_under_each_model(answer: list[int], right: bool) -> None:
+def test_the_values_of_one_drain_keep_their_order_under_each_model(answer: list[int], right: bool) -> None:
     drain = Operation(0, "drain", result=answer, called=0, returned=1)
     for model in ("linearizable", "sequential", "serialisable"):
         assert judge([drain], model=model, initial=[1, 2]).holds is right
 
 
-def test_what_is_left_in_a_queue_that_was_emptied_is_lost(tmp_path: Path) -> None:
+def test_a_value_that_a_drain_misses_is_lost(tmp_path: Path) -> None:
     enqueued = ("0 invoke enqueue 1", "0 ok enqueue 1", "0 invoke enqueue 2", "0 ok enqueue 2")
     assert judged(tmp_path, *enqueued, "1 invoke drain nil", "1 ok drain [1 2]").holds
     found = judged(tmp_path, *enqueued, "1 invoke drain nil", "1 ok drain [1]")
@@ -188,8 +190,8 @@ def test_what_is_left_in_a_queue_that_was_emptied_is_lost(tmp_path: Path) -> Non
     assert found.violation.why == ("2 was in the queue, and had not been dequeued",)
 
 
-def test_a_value_that_may_have_come_later_does_not_explain_an_empty_queue(tmp_path: Path) -> None:
-    """Of two values, only one had been put in before nothing was found."""
+def test_a_concurrent_enqueue_is_not_blamed_for_an_empty_dequeue(tmp_path: Path) -> None:
+    """Only one of the two enqueues completed before the dequeue that found the queue empty."""
     overlaps = ("0 invoke enqueue 1", "1 invoke enqueue 2", "1 ok enqueue 2", "2 invoke dequeue nil")
     found = judged(tmp_path, *overlaps, "2 ok dequeue nil", "0 ok enqueue 1")
     assert found.violation is not None

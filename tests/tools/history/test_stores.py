@@ -1,4 +1,4 @@
-"""Stores whose transactions couple their keys: the judge agrees with trying every order, and says what is wrong."""
+"""Stores with multi-key transactions: the checker agrees with brute force, and explains violations."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ KEYS = "ab"
 
 
 def parts(op: Operation) -> tuple[list[Any], dict[str, Any], list[str]]:
-    """The conditions, writes and reads of any operation."""
+    """Return the conditions, writes and reads of an operation."""
     if op.f == "txn":
         writes = {**op.value.get("put", {}), **dict.fromkeys(op.value.get("delete", []))}
         return op.value.get("if", []), writes, op.value.get("get", [])
@@ -36,7 +36,7 @@ def parts(op: Operation) -> tuple[list[Any], dict[str, Any], list[str]]:
 
 
 def holds(condition: dict[str, Any], value: Any, version: int) -> bool:
-    """Whether a condition holds for a key."""
+    """True if a condition holds for a key."""
     if "value" in condition:
         return bool(value == condition["value"])
     if "exists" in condition:
@@ -46,7 +46,7 @@ def holds(condition: dict[str, Any], value: Any, version: int) -> bool:
 
 
 def answers(op: Operation, cells: Cells) -> Iterator[tuple[Any, int | None, Cells]]:
-    """Everything that a right store may answer, and the next state."""
+    """Yield every response that a correct store may give, with the next state."""
     conditions, writes, reads = parts(op)
     at = {key: cells[KEYS.index(key)] for key in KEYS}
     failed = [place for place, each in enumerate(conditions, 1) if not holds(each, *at[each["key"]])]
@@ -63,7 +63,7 @@ def answers(op: Operation, cells: Cells) -> Iterator[tuple[Any, int | None, Cell
 
 
 def possible(order: tuple[Operation, ...]) -> bool:
-    """Whether a store can answer like this, one operation after the other."""
+    """True if a store can give these responses when it runs the operations in this order."""
     states: set[Cells] = {((None, 0),) * len(KEYS)}
     for op in order:
         states = {
@@ -77,7 +77,7 @@ def possible(order: tuple[Operation, ...]) -> bool:
 
 
 def linearizable(operations: list[Operation]) -> bool:
-    """Whether some order of them that respects real time is possible."""
+    """True if some order that respects real time is possible."""
     first = before("linearizable")
     return any(
         not any(first(later, one) for place, one in enumerate(order) for later in order[place + 1 :])
@@ -88,7 +88,7 @@ def linearizable(operations: list[Operation]) -> bool:
 
 
 def drawn(random: Random) -> dict[str, Any]:
-    """An operation."""
+    """Return a random operation."""
     key, value = random.choice(KEYS), random.choice([1, 2])
     condition = random.choice([{"value": value}, {"version": random.choice([0, 1, 2])}, {"exists": True}])
     transaction = {
@@ -110,7 +110,7 @@ def drawn(random: Random) -> dict[str, Any]:
 
 
 def history(random: Random, count: int) -> list[Operation]:
-    """What a real store answered, some of it lost, and some of it altered."""
+    """Return a history of a correct store, with some responses lost and some altered."""
     cells: Cells = ((None, 0),) * len(KEYS)
     done = []
     for process in range(count):
@@ -135,8 +135,8 @@ def history(random: Random, count: int) -> list[Operation]:
     return done
 
 
-def test_stores_are_judged_as_by_trying_every_order() -> None:
-    """Also where it is not known which transactions took effect."""
+def test_stores_agree_with_brute_force() -> None:
+    """This includes transactions whose outcome is unknown."""
     met = {True: 0, False: 0}
     for seed in range(500):
         operations = history(Random(seed), 5)
@@ -150,12 +150,12 @@ def test_stores_are_judged_as_by_trying_every_order() -> None:
 
 
 def one(process: int, at: float, f: str, value: Any = None, result: Any = None, **more: Any) -> Operation:
-    """An operation that was answered."""
+    """Return a completed operation."""
     return Operation(process, f, value, result, called=at, returned=at + 0.5, **more)
 
 
-def test_a_write_without_its_condition_is_seen() -> None:
-    """It took effect, and nobody had written the value that it needs."""
+def test_a_write_whose_condition_was_false_is_a_violation() -> None:
+    """The transaction took effect, although the value that it requires was never written."""
     history = [
         one(0, 0, "put", "x", key="a", version=1),
         one(0, 1, "txn", {"if": [{"key": "a", "value": "y"}], "put": {"b": "z"}}, version=2),
@@ -167,8 +167,8 @@ def test_a_write_without_its_condition_is_seen() -> None:
     assert labels == ['txn if "a" is "y", put "b"="z" → (version 2)']
 
 
-def test_one_read_may_need_several_writes_whose_answers_were_lost() -> None:
-    """In whatever order these were called."""
+def test_one_read_may_need_several_pending_writes() -> None:
+    """The order in which the writes were invoked does not matter."""
     lost = [Operation(place, "put", 1, key=key, outcome=Outcome.UNKNOWN) for place, key in enumerate("abc")]
     for keys, right in (("abc", True), ("abcd", False)):
         found = {key: [1, place + 1] for place, key in enumerate(keys)}
@@ -177,8 +177,8 @@ def test_one_read_may_need_several_writes_whose_answers_were_lost() -> None:
             assert judge([*calls, one(9, 9, "txn", {"get": [*keys]}, {"get": found})]).holds is right
 
 
-def test_a_transaction_is_seen_at_once_or_not_at_all() -> None:
-    """Whoever sees one of its writes sees the others."""
+def test_a_transaction_is_atomic() -> None:
+    """A client that sees one of its writes also sees the others."""
     both = {"put": {"a": 1, "b": 1}}
     for second, right in ((1, True), (None, False)):
         history = [
@@ -204,8 +204,7 @@ def test_a_transaction_is_seen_at_once_or_not_at_all() -> None:
         {"get": "a"},
     ],
 )
-def test_a_transaction_that_means_nothing_is_refused(value: Any) -> None:
-    """With an example of a right one."""
+def test_a_malformed_transaction_is_refused(value: Any) -> None:
     with pytest.raises(CallError, match="txn"):
         judge([one(0, 0, "txn", value)], object="store")
 
@@ -213,14 +212,14 @@ def test_a_transaction_that_means_nothing_is_refused(value: Any) -> None:
 @pytest.mark.parametrize(
     "result", [{"failed": [2]}, {"get": {"b": [1, 1]}}, {"get": {}}, 7, {"get": {"a": 1}}]
 )
-def test_an_answer_to_something_else_is_refused(result: Any) -> None:
-    """A place without a condition, a key that was not read."""
+def test_a_response_that_does_not_match_its_transaction_is_refused(result: Any) -> None:
+    """The response names a condition that does not exist, or a key that was not read."""
     with pytest.raises(CallError, match="answers"):
         judge([one(0, 0, "txn", {"if": [{"key": "a", "value": 1}], "get": ["a"]}, result)], object="store")
 
 
 def test_swaps_that_never_took_effect_do_not_slow_later_steps_down(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each value may expire, and every other one does.  Twice the history takes twice the steps of the search."""
+    """Each value may expire, and every second one does. A history twice as long takes twice as many search steps."""
 
     def steps(count: int) -> int:
         operations, ticks = [], []

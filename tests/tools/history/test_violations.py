@@ -1,4 +1,4 @@
-"""What is said of a violation is true: the operations shown are impossible, and none can be left out."""
+"""Reported violations are correct and minimal: the operations shown are impossible, and none can be left out."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from tests.tools.history.test_oracle import INITIAL, LOCAL
 
 
 def with_free(operations: Sequence[Operation], bound: Sequence[Operation]) -> list[Operation]:
-    """All operations; those that are not bound may take effect at any time after their call, or never.
+    """Return all operations, with those outside `bound` made pending: they may take effect after their call, or never.
 
-    What came out of a queue stays known: only so can operations of other values be left out.
+    A dequeue keeps its result, because otherwise operations on other values could not be left out.
     """
     kept = {id(op) for op in bound}
     found = []
@@ -53,7 +53,7 @@ def test_the_operations_shown_are_impossible_and_none_can_be_left_out(name: str,
     assert met
 
 
-def test_what_is_shown_of_causal_violations_is_true_as_well() -> None:
+def test_causal_violations_are_correct_and_minimal_too() -> None:
     met = 0
     for seed in range(300):
         operations = history("register", Random(seed), 4, keys=2)
@@ -69,7 +69,7 @@ def test_what_is_shown_of_causal_violations_is_true_as_well() -> None:
 
 @pytest.mark.parametrize("name", ["register", "queue", "lock", "text", "transactions"])
 def test_the_longest_prefix_ends_at_the_first_impossible_answer(name: str) -> None:
-    """Cut there the history is impossible, cut before it is not, and the order shown is one of what returned."""
+    """The history is impossible up to that response and possible before it. The order shown has every completed operation."""
     met = 0
     for seed in range(200):
         operations = history(name, Random(seed), 6)
@@ -91,8 +91,8 @@ def test_the_longest_prefix_ends_at_the_first_impossible_answer(name: str) -> No
 
 
 @pytest.mark.parametrize("by", [None, 3])
-def test_a_fencing_token_that_falls_is_called_so(by: int | None) -> None:
-    """Also where the lock is released by its token, which tells as much as the answer that gave it."""
+def test_a_decreasing_fencing_token_is_named(by: int | None) -> None:
+    """This also works if the lock is released by its token."""
     found = judge(
         [
             Operation(0, "acquire", None, 3, called=0, returned=1),

@@ -1,4 +1,4 @@
-"""The last part of a history on its own: what is impossible there, whatever was before, is impossible in the whole."""
+"""If a suffix of a history is impossible from every starting state, the whole history is impossible."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from tests.tools.history.random_histories import history
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_what_is_impossible_from_any_state_is_impossible(
+def test_an_impossible_window_implies_an_impossible_history(
     name: str, thing: SequentialObject, versions: bool
 ) -> None:
     met = 0
@@ -43,7 +43,7 @@ def test_what_is_impossible_from_any_state_is_impossible(
     assert met > 5
 
 
-def test_few_values_written_again_and_again_still_give_a_short_answer() -> None:
+def test_repeated_values_still_give_a_short_counterexample() -> None:
     operations = [
         Operation(place % 3, f, value, result, called=3 * place, returned=3 * place + 2)
         for place in range(200)

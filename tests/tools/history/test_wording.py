@@ -1,4 +1,4 @@
-"""Operations read the same wherever they are shown, and no value is taken for another."""
+"""Operations are formatted consistently, and different values look different."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ SAID = {
 
 
 @pytest.mark.parametrize("words", SAID)
-def test_an_operation_is_said_with_its_answer(words: str) -> None:
+def test_an_operation_is_formatted_with_its_response(words: str) -> None:
     assert format_operation(SAID[words]) == words
 
 
@@ -57,7 +57,7 @@ SHOWN = [
 
 
 @pytest.mark.parametrize(("value", "json", "edn"), SHOWN, ids=range(len(SHOWN)))
-def test_a_value_is_shown_as_its_file_writes_it(value: Any, json: str, edn: str) -> None:
+def test_a_value_is_formatted_in_the_notation_of_its_file(value: Any, json: str, edn: str) -> None:
     assert format_value(value) == json
     with use_notation(Notation.EDN):
         assert format_value(value) == edn
@@ -68,11 +68,11 @@ def test_a_value_is_shown_as_its_file_writes_it(value: Any, json: str, edn: str)
     ("value", "notation"),
     [(1, "json"), (":a", "edn"), ([1, frozenset({2})], "edn"), ({":a": 1}, "edn"), ("a: b", "json")],
 )
-def test_values_show_what_they_are_written_in(value: Any, notation: str) -> None:
+def test_the_notation_is_inferred_from_the_values(value: Any, notation: str) -> None:
     assert notation_of([Operation(0, "write", 1), Operation(0, "read", result=value)]) is Notation(notation)
 
 
-def test_values_in_a_sentence_are_few_and_in_order() -> None:
+def test_a_list_of_values_is_sorted_and_truncated() -> None:
     assert format_values([2]) == "2"
     assert format_values({3, 1, 2}) == "1, 2 and 3"
     assert format_values(range(1007)) == "0, 1, 2, 3, 4 and 1,002 more"

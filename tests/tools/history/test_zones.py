@@ -1,4 +1,4 @@
-"""Registers whose values were written once: sorting decides, and says the same as trying every order."""
+"""Registers with unique written values are decided by sorting, which agrees with brute force."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.tools.history.random_histories import history
 
 
 def written_once(seed: int, many: int = 6) -> list[Operation]:
-    """A random history in which some answers are wrong, some are lost, and each write has a value of its own."""
+    """Return a random history with unique written values, in which some responses are wrong or lost."""
     values = count(1)
 
     def call(random: Random) -> tuple[str, int | None]:
@@ -36,7 +36,7 @@ def written_once(seed: int, many: int = 6) -> list[Operation]:
 
 
 def linearized(operations: list[Operation]) -> tuple[Operation, ...] | Contradiction:
-    """What sorting finds."""
+    """Return the order or the contradiction that sorting finds."""
     bound = [each for each in operations if each.known]
     free = [each for each in operations if each.outcome is Outcome.UNKNOWN]
     found = Register().linearize(bound, free, Budget().start_meter())
@@ -44,7 +44,7 @@ def linearized(operations: list[Operation]) -> tuple[Operation, ...] | Contradic
     return found
 
 
-def test_sorting_decides_as_trying_every_order_does() -> None:
+def test_sorting_agrees_with_brute_force() -> None:
     met = set()
     for seed in range(1500):
         operations = written_once(seed)
@@ -54,7 +54,7 @@ def test_sorting_decides_as_trying_every_order_does() -> None:
     assert met == {True, False}
 
 
-def test_an_order_keeps_to_real_time_and_gives_the_answers() -> None:
+def test_the_order_respects_real_time_and_explains_the_responses() -> None:
     for seed in range(500):
         operations = written_once(seed)
         found = linearized(operations)
@@ -69,7 +69,7 @@ def test_an_order_keeps_to_real_time_and_gives_the_answers() -> None:
             assert each.f == "write" or each.result == value
 
 
-def test_a_contradiction_stands_whatever_the_others_did() -> None:
+def test_a_contradiction_does_not_depend_on_the_other_operations() -> None:
     tried = 0
     for seed in range(500):
         operations = written_once(seed)
@@ -86,7 +86,7 @@ def test_a_contradiction_stands_whatever_the_others_did() -> None:
     assert tried > 50
 
 
-def test_the_first_impossible_answer_is_that_of_a_search(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sorting_and_searching_blame_the_same_response(monkeypatch: pytest.MonkeyPatch) -> None:
     cases = [written_once(seed) for seed in range(200)]
     sorted_out = [judge(each, object="register") for each in cases if any(one.known for one in each)]
     monkeypatch.setattr(Cell, "linearize", lambda *_: UNDECIDED)
@@ -99,7 +99,7 @@ def test_the_first_impossible_answer_is_that_of_a_search(monkeypatch: pytest.Mon
 
 
 def long_register(many: int, wrong_at: int) -> list[Operation]:
-    """Operations that overlap and are right, but for one that reads what had been overwritten."""
+    """Return overlapping operations that are correct, except for one stale read."""
     found, value = [], None
     for place in range(many):
         if place % 3:
@@ -123,8 +123,8 @@ def test_long_histories_need_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
     assert len(wrong.violation.operations) <= 3
 
 
-def test_what_was_not_found_in_time_is_not_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Time runs out while the history is made smaller, which must not make the last operation of a part the culprit."""
+def test_an_interrupted_minimisation_blames_no_wrong_operation(monkeypatch: pytest.MonkeyPatch) -> None:
+    """If time runs out while the history is shrunk, the last operation of a prefix must not become the culprit."""
     operations = long_register(300, 150)
     for most in range(1, 60):
         looks = count()

@@ -1,4 +1,4 @@
-"""Which changes a spec leaves to another spec: none is lost."""
+"""Mutants of inherited methods are tested in the spec that owns them, and none is skipped everywhere."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ HERE = Path(__file__).parents[1] / "diff"
 TURNS = load_file(HERE / "turns.py")
 
 
-def test_what_a_base_has_is_judged_there() -> None:
-    """And what an override adds is judged here."""
+def test_inherited_methods_are_tested_in_the_base_spec() -> None:
+    """Overrides are tested in the derived spec."""
     mutants = mutants_of(TURNS.CarefulTurns)
     found = find_other_owners(TURNS.CarefulTurns, mutants, mutants_of)
     assert {one.method.name for one in mutants if one not in found} == {"enter", "may_enter"}
@@ -28,8 +28,8 @@ def test_what_a_base_has_is_judged_there() -> None:
     assert find_other_owners(TURNS.Turns, mutants_of(TURNS.Turns), mutants_of) == {}
 
 
-def test_a_spec_without_steps_of_its_own_says_who_judges_them(tmp_path: Path) -> None:
-    """So that nobody takes this for a spec in which everything was noticed."""
+def test_a_spec_without_its_own_steps_names_the_spec_that_tests_them(tmp_path: Path) -> None:
+    """Otherwise the result would look as if every mutant had been killed."""
     file = tmp_path / "larger.py"
     file.write_text(
         "from checker.lang import frozen\nfrom specs.consensus.consensus import Voting\n\n\n"
@@ -41,8 +41,7 @@ def test_a_spec_without_steps_of_its_own_says_who_judges_them(tmp_path: Path) ->
     assert summary(found).endswith(" in voting")
 
 
-def test_a_report_says_where_methods_are_judged() -> None:
-    """In every format that has the summary."""
+def test_the_summary_says_where_inherited_methods_are_tested() -> None:
     found = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1))
     (said,) = found.elsewhere
     assert isinstance(said, InheritedCoverage)
@@ -52,8 +51,8 @@ def test_a_report_says_where_methods_are_judged() -> None:
     assert every.total > found.total
 
 
-def test_every_change_in_the_library_is_judged_in_some_spec() -> None:
-    """Also one in an abstract class, which is no spec itself."""
+def test_every_mutant_in_the_library_is_tested_in_some_spec() -> None:
+    """This includes mutants in abstract classes, which are not specs themselves."""
     changes_of = once_per_class(mutants_of)
     entries, _ = library()
     correct = [one.cls for one in entries if not one.broken]

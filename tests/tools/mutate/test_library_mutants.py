@@ -1,4 +1,4 @@
-"""Protocols of the library in which every small change is noticed by a property, or explained in `specs/mutants.toml`."""
+"""Every mutant of a library protocol is killed by a property, or explained in `specs/mutants.toml`."""
 
 from __future__ import annotations
 
@@ -62,40 +62,40 @@ NEEDED = ["two-phase-commit", "paxos"]
 
 
 def assert_explained(found: Mutation) -> None:
-    """Nothing survives, all was tried, and the baseline has nothing too much."""
+    """Assert that every mutant was tried, that none survives, and that the baseline has no stale entry."""
     assert [one for one in found.tried if one.survives] == []
     assert found.stale == ()
     assert found.exit_code == 0
 
 
-def test_every_correct_spec_is_looked_at() -> None:
-    """A new protocol begins with survivors that are explained."""
+def test_every_correct_spec_is_covered() -> None:
+    """A new protocol must come with explanations for its survivors."""
     entries, broken = library()
     assert broken == []
     assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *AUXILIARY}
 
 
-def test_reasons_are_for_specs_that_are_done() -> None:
-    """Others would have reasons that no test looks at."""
+def test_the_baseline_has_reasons_only_for_tested_specs() -> None:
+    """No test would check the reasons for any other spec."""
     accepted = tomllib.loads(LIBRARY_BASELINE.read_text(encoding="utf-8"))["accepted"]
     assert {one["spec"] for one in accepted} <= {*DONE}
 
 
-def test_constants_are_those_of_specs() -> None:
-    """A misspelt name would end each call without `-c`."""
+def test_the_constants_in_the_baseline_are_valid() -> None:
+    """A misspelt name would make every call without `-c` fail."""
     for spec in tomllib.loads(LIBRARY_BASELINE.read_text(encoding="utf-8"))["constants"]:
         assert instantiate(find(spec), read_pinned_constants(LIBRARY_BASELINE, spec))
 
 
 @pytest.mark.parametrize("spec", SMALL)
-def test_every_change_is_noticed_or_explained(spec: str) -> None:
-    """So that a condition that is lost by mistake has a property that fails."""
+def test_every_mutant_is_killed_or_explained(spec: str) -> None:
+    """This ensures that some property fails if a condition is removed by mistake."""
     assert_explained(mutate(MutationRequest(spec)))
 
 
 @pytest.mark.parametrize("spec", ELSEWHERE)
-def test_steps_that_are_judged_elsewhere(spec: str) -> None:
-    """Once such a spec has a step of its own, its survivors are to be explained."""
+def test_specs_with_only_inherited_steps_have_no_mutants(spec: str) -> None:
+    """Once such a spec gets a step of its own, its survivors must be explained."""
     found = mutate(MutationRequest(spec))
     assert (found.total, found.stale) == (0, ())
     assert {one.spec for one in found.elsewhere} <= {*DONE}
@@ -103,5 +103,5 @@ def test_steps_that_are_judged_elsewhere(spec: str) -> None:
 
 @pytest.mark.parametrize("spec", NEEDED)
 def test_every_part_of_every_property_matters(spec: str) -> None:
-    """Or a property would hold of nothing."""
+    """A part that never matters would make the property vacuous."""
     assert_explained(check_vacuity(MutationRequest(spec)))

@@ -1,4 +1,4 @@
-"""The step that tells a mutant from the original."""
+"""Describing the step that distinguishes a mutant from the original."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
             "s.crashes",
             "the mutant only removes steps; the first is after 1 step: server_crashes()",
         ),
-        # A step that leaves the bounds of a type is none, in the original and in the mutant.
+        # A step that exceeds the bounds of a type is ignored, in both the original and the mutant.
         (GrowOnlyCounter, "not self.may_update(s, r)", "False", SAME),
     ],
 )
-def test_the_nearest_step_that_only_one_takes(cls: type, text: str, instead: str, said: str) -> None:
-    """One that the mutant adds, if there is any: a property can forbid that."""
+def test_the_nearest_distinguishing_step_is_described(cls: type, text: str, instead: str, said: str) -> None:
+    """A step that the mutant adds is preferred, because a property can forbid it."""
     *_, mutant = [one for one in mutants_of(cls) if (one.text, one.instead) == (text, instead)]
     assert describe_difference(cls(), mutated(cls, [mutant])()) == said
 
@@ -64,8 +64,8 @@ class BegunLate(Begun):
         return Count(now=now) if now < 4 else None
 
 
-def test_another_beginning_is_no_equal_step() -> None:
-    """All steps are the same from there on, and the change matters all the same."""
+def test_a_different_initial_state_is_described() -> None:
+    """The change matters although all later steps are the same."""
     assert describe_difference(Begun(), BegunLate()) == "only the mutant can start with now = 3"
     assert describe_difference(BegunLate(), Begun()) == "the mutant cannot start with now = 3"
 
@@ -94,8 +94,8 @@ def test_an_added_initial_state_is_described_by_the_field_that_is_new() -> None:
     assert describe_difference(AnyFlag(2), AnyFlag(1)) == "the mutant cannot start with now = 2"
 
 
-def test_nothing_is_said_of_states_that_were_not_looked_at() -> None:
-    """A search that was stopped has not seen that all steps are the same."""
+def test_an_interrupted_search_describes_no_difference() -> None:
+    """It has not shown that all steps are the same."""
     mutant, *_ = [one for one in mutants_of(TURNS.CarefulTurns) if one.text == "len(room.inside) > 2"]
     cls = TURNS.CarefulTurns
     assert describe_difference(cls(), mutated(cls, [mutant])(), lambda: True) == ""

@@ -1,4 +1,4 @@
-"""Models with one thing changed."""
+"""Generating mutants: models with one small change."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
 
 
 def the(cls: type, method: str, text: str, instead: str) -> Mutant:
-    """The one mutant that puts a text in the place of another."""
+    """Return the only mutant of a method that replaces `text` with `instead`."""
     (found,) = [
         one for one in mutants_of(cls) if (one.method.name, one.text, one.instead) == (method, text, instead)
     ]
@@ -34,29 +34,29 @@ def the(cls: type, method: str, text: str, instead: str) -> Mutant:
 
 
 def violated(cls: type, *mutants: Mutant, **constants: object) -> set[str]:
-    """The properties that notice some mutants together."""
+    """Return the properties that fail when these mutants are applied together."""
     found = check(mutated(cls, mutants)(**constants), deadlock=False, temporal=False)
     return {one.name for one in found.violated}
 
 
-def test_what_steps_are_made_of_is_changed_and_nothing_else() -> None:
-    """Neither properties, nor the history that is kept for them."""
+def test_only_the_code_of_steps_is_mutated() -> None:
+    """Properties and their history variables are not mutated."""
     names = {one.method.name for one in mutants_of(Raft)}
     assert {"on_request_vote", "may_commit", "merge"} <= names
     assert not names & {"remember", "leader_completeness", "could_win", "holds"}
 
 
 @pytest.mark.parametrize("cls", [TURNS.Turns, TURNS.PoliteTurns])
-def test_a_property_goes_on_asking_what_it_asked(cls: type) -> None:
-    """`is_free` is changed for the steps: the property that calls it would hold of everything otherwise.
+def test_a_property_calls_the_original_of_a_mutated_helper(cls: type) -> None:
+    """`is_free` is mutated only for the steps. Otherwise the property that calls it would always hold.
 
-    In the second class an override hides the changed method, and calls it with `super()`.
+    In the second class, an override hides the mutated method and calls it with `super()`.
     """
     assert violated(cls, the(cls, "is_free", "len(room.inside) == 0", "True")) == {"never_two"}
 
 
-def test_what_a_parameter_ranges_over_is_changed_for_the_action_alone() -> None:
-    """Whoever is in may enter again, and the property still knows who is outside."""
+def test_a_parameter_domain_is_mutated_only_for_the_action() -> None:
+    """A worker that is inside may enter again, but the property still sees the original `outside`."""
     domain = the(TURNS.Turns, "outside", "one not in room.inside", "True")
     free = the(TURNS.Turns, "enter", "not self.is_free(room)", "False")
     assert violated(TURNS.Turns, domain) == set()
@@ -70,7 +70,7 @@ def test_what_a_parameter_ranges_over_is_changed_for_the_action_alone() -> None:
 
 
 def test_several_changes_in_one_method_are_made_together() -> None:
-    """Also where one is a part of the other."""
+    """This works even if one change is nested in the other."""
     both = [
         one for one in mutants_of(Paxos) if one.text == "m.mbal >= other.mbal" and one.operator == OFF_BY_ONE
     ]
@@ -80,7 +80,7 @@ def test_several_changes_in_one_method_are_made_together() -> None:
 
 
 def test_a_field_that_is_not_persisted_is_lost_in_a_crash() -> None:
-    """And the others are kept."""
+    """The other fields are kept."""
     (vote,) = [one for one in mutants_of(Raft, operators=[NOT_PERSISTED]) if one.text.startswith("voted_for")]
     model, node = mutated(Raft, [vote])(), Node(1)
     after = model.recover(node, evolve(model.boot(node), voted_for=node, current_term=1))
@@ -89,7 +89,7 @@ def test_a_field_that_is_not_persisted_is_lost_in_a_crash() -> None:
 
 @pytest.mark.parametrize("cls", [GrowOnlyCounter, ThreePhaseCommit])
 def test_every_mutant_is_a_model(cls: type) -> None:
-    """Also where a generic base has the changed method, or a parameter ranges over what another method gives."""
+    """This includes methods of a generic base, and methods that provide the domain of a parameter."""
     for one in mutants_of(cls):
         declare(mutated(cls, [one])())
 

@@ -1,4 +1,4 @@
-"""What becomes of mutants, and what a baseline accepts."""
+"""The outcomes of mutants, and the survivors that a baseline accepts."""
 
 from __future__ import annotations
 
@@ -23,37 +23,35 @@ TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
 
 
 def fate_of(cls: type, text: str, instead: str, times: int = 3) -> MutantResult:
-    """What becomes of the mutant that has one text in the place of another."""
+    """Return the outcome of the mutant that replaces `text` with `instead`."""
     (mutant,) = [one for one in mutants_of(cls) if (one.text, one.instead) == (text, instead)]
     original, _ = check_reference(cls, {}, None, MutationLimits())
     return check_mutant(cls, mutant, original, None, MutationLimits(times=times))
 
 
-def test_a_mutant_is_noticed_by_a_property_or_an_exception() -> None:
-    """Or by a `sometimes` that it does not reach."""
+def test_a_mutant_is_killed_by_a_property() -> None:
     assert fate_of(TURNS.Turns, "not self.is_free(room)", "False").by == ("never_two",)
     assert fate_of(TURNS.PoliteTurns, "len(room.inside) == 0", "True").by == ("never_two",)
 
 
-def test_a_step_out_of_a_type_is_noticed() -> None:
-    """A property never sees the state beyond, so nothing else can notice that a bound is not kept."""
+def test_a_step_that_exceeds_a_type_kills_the_mutant() -> None:
+    """The search does not continue from such a state, so the exceeded bound itself must count as a kill."""
     found = fate_of(TURNS.CarefulTurns, "room.entered < 3", "True")
     assert (found.fate, found.by) == ("noticed", ("the type of entered: 0..3",))
 
 
-def test_a_mutant_that_means_the_same_is_the_same_program() -> None:
-    """With fewer than five workers that condition is never asked."""
+def test_an_equivalent_mutant_is_the_same_program() -> None:
+    """With fewer than five workers, the condition is never evaluated."""
     found = fate_of(TURNS.CarefulTurns, "who in self.outside(room)", "False")
     assert found.fate == "same program"
 
 
-def test_a_condition_that_nothing_needs_survives_with_the_same_states() -> None:
-    """Whoever is outside cannot be inside."""
+def test_removing_a_redundant_condition_gives_the_same_states() -> None:
     assert fate_of(TURNS.CarefulTurns, "len(room.inside) > 2", "False").fate == "same states"
 
 
-def test_time_that_is_over_decides_nothing() -> None:
-    """No mutant survives because nobody looked."""
+def test_a_timeout_leaves_a_mutant_undecided() -> None:
+    """It does not count as a survivor."""
     (first, *_) = mutants_of(TURNS.Turns)
     original, _ = check_reference(TURNS.Turns, {}, None, MutationLimits())
     found = check_mutant(TURNS.Turns, first, original, None, MutationLimits(deadline=1.0))
@@ -68,8 +66,8 @@ ENTRY = (
 )
 
 
-def test_a_baseline_explains_what_survives(tmp_path: Path) -> None:
-    """Its entries are about one spec each, and about one change if they say which."""
+def test_a_baseline_explains_survivors(tmp_path: Path) -> None:
+    """Each entry applies to one spec, and to one replacement if it names one."""
     file = tmp_path / "mutants.toml"
     file.write_text(ENTRY)
     assert read_baseline(file, "another") == []
@@ -80,8 +78,8 @@ def test_a_baseline_explains_what_survives(tmp_path: Path) -> None:
     assert Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 2).exit_code == 3
 
 
-def test_an_entry_that_accepts_nothing_is_said(tmp_path: Path) -> None:
-    """Because the mutant is noticed, or because there is none."""
+def test_a_stale_baseline_entry_is_reported(tmp_path: Path) -> None:
+    """An entry is stale if its mutant is killed or does not exist."""
     file = tmp_path / "mutants.toml"
     file.write_text(ENTRY + 'instead = "a >= b"\n' + ENTRY.replace("a > b", "a > c"))
     accepted = read_baseline(file, "turns")
@@ -104,16 +102,16 @@ def test_an_entry_that_accepts_nothing_is_said(tmp_path: Path) -> None:
         ("[[accepted", "is not a baseline"),
     ],
 )
-def test_a_file_that_is_no_baseline_is_refused(tmp_path: Path, text: str, said: str) -> None:
-    """An entry without a reason too: nobody would know why it is there."""
+def test_a_malformed_baseline_is_refused(tmp_path: Path, text: str, said: str) -> None:
+    """An entry without a reason is malformed too."""
     file = tmp_path / "mutants.toml"
     file.write_text(text)
     with pytest.raises(CallError, match=said):
         read_baseline(file, "turns")
 
 
-def test_a_baseline_names_the_constants_that_its_reasons_are_about(tmp_path: Path) -> None:
-    """They are searched, unless a call names others."""
+def test_a_baseline_pins_the_constants_for_its_reasons(tmp_path: Path) -> None:
+    """These constants are used unless the call gives others."""
     spec = f"{Path(__file__).parents[1] / 'diff' / 'turns.py'}:Turns"
     file = tmp_path / "mutants.toml"
     file.write_text(f'[constants]\n"{spec}" = {{ workers = 1 }}\nother = 3\n')
@@ -126,13 +124,13 @@ def test_a_baseline_names_the_constants_that_its_reasons_are_about(tmp_path: Pat
 
 
 def git(folder: Path, *arguments: str) -> None:
-    """Run git in a folder, as somebody."""
+    """Run git in a folder, with a fixed author."""
     someone = ["-c", "user.name=Ann", "-c", "user.email=ann@example.org", "-c", "commit.gpgsign=false"]
     subprocess.run(["git", "-C", str(folder), *someone, *arguments], check=True, capture_output=True)
 
 
 def test_lines_that_have_changed_since_a_revision(tmp_path: Path) -> None:
-    """In the file of the working tree; all of a file that git does not know."""
+    """Line numbers refer to the working tree. Every line of an untracked file counts as changed."""
     old, new = tmp_path / "old.py", tmp_path / "new.py"
     old.write_text("one\ntwo\nthree\nfour\n")
     git(tmp_path, "init", "-q")
@@ -147,8 +145,8 @@ def test_lines_that_have_changed_since_a_revision(tmp_path: Path) -> None:
     assert not (tmp_path / "here").exists()
 
 
-def test_mutants_carry_their_place() -> None:
-    """So that changed lines can be told from others."""
+def test_mutants_have_a_source_location() -> None:
+    """It is needed to select the mutants on changed lines."""
     (mutant,) = [one for one in mutants_of(TURNS.Turns) if one.text == "who not in room.inside"]
     assert isinstance(mutant, Mutant)
     assert mutant.at is not None
@@ -157,8 +155,8 @@ def test_mutants_carry_their_place() -> None:
     assert [*mutant.lines] == [mutant.at.line]
 
 
-def test_only_what_has_changed_is_mutated(tmp_path: Path) -> None:
-    """Also an expression whose first line is the old one."""
+def test_only_changed_lines_are_mutated(tmp_path: Path) -> None:
+    """A multi-line expression counts as changed even if its first line is not."""
     file = tmp_path / "turns.py"
     text = (Path(__file__).parents[1] / "diff" / "turns.py").read_text()
     file.write_text(

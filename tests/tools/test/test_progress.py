@@ -167,7 +167,7 @@ def test_a_network_that_is_never_quiet_is_no_stall():
     assert (goal.trace, "progress in" in goal.evidence) == (None, True)
 
 
-def test_a_pass_says_what_it_asked_of_requests_and_groups():
+def test_a_pass_describes_its_goals_for_requests_and_groups():
     text = " ".join(check_implementation(ForwardsNoReads, effort=QUICK).notes)
     assert "must_answer" in text
     assert "all with every node connected" in text

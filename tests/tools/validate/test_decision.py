@@ -1,4 +1,4 @@
-"""Whether logs are explained: random behaviours are, and altered ones just when every behaviour is asked."""
+"""Logs of random behaviours are explained, and altered logs are explained exactly if brute force explains them."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ MODELS = [TwoPhaseCommit(rms=4), TwoPhaseCommitSites(), Paxos()]
 
 
 @pytest.mark.parametrize("model", MODELS, ids=lambda model: type(model).__name__)
-def test_what_a_random_behaviour_logs_is_explained_whatever_is_left_out(model: Any, tmp_path: Path) -> None:
-    """Lines lose arguments and parts of states; one log in two is that of two processes."""
+def test_a_partial_log_of_a_random_behaviour_is_explained(model: Any, tmp_path: Path) -> None:
+    """Lines omit arguments and parts of states. Every second log is split between two processes."""
     for seed in range(12):
         random = Random(seed)
         lines = [less(line, random) for line in behaviour(model, 12, seed)]
@@ -30,8 +30,8 @@ def test_what_a_random_behaviour_logs_is_explained_whatever_is_left_out(model: A
         assert (found.verdict, found.explained) == ("explained", len(lines)), seed
 
 
-def test_lines_that_are_missing_are_filled_in_if_they_may_be(tmp_path: Path) -> None:
-    """Every second line is gone, and so are names of actions."""
+def test_missing_lines_are_filled_in_if_skipping_is_allowed(tmp_path: Path) -> None:
+    """Every second line is removed, and so are the names of actions."""
     for seed in range(8):
         random = Random(seed)
         lines = [less(line, random, named=False) for line in behaviour(TwoPhaseCommit(rms=2), 9, seed)][::2]
@@ -39,7 +39,7 @@ def test_lines_that_are_missing_are_filled_in_if_they_may_be(tmp_path: Path) -> 
 
 
 def altered(lines: list[Written], other: list[Written], random: Random) -> list[Written]:
-    """A log with a line lost, two exchanged, one from another behaviour, or one that says something else."""
+    """Return a log with one line dropped, swapped with the next, replaced, or given another state."""
     lines, place = [*lines], random.randrange(len(lines) - 1)
     match random.randrange(4):
         case 0:
@@ -53,8 +53,8 @@ def altered(lines: list[Written], other: list[Written], random: Random) -> list[
     return lines
 
 
-def test_altered_logs_are_explained_just_when_some_behaviour_does(tmp_path: Path) -> None:
-    """Against a search that follows every behaviour; both answers are frequent."""
+def test_altered_logs_agree_with_brute_force(tmp_path: Path) -> None:
+    """The oracle follows every behaviour. Both answers occur often."""
     model, answers = TwoPhaseCommitUnilateralAbort(rms=2), []
     plodders = [Plodder(model, skip=0), Plodder(model, skip=1)]
     for seed in range(60):

@@ -1,4 +1,4 @@
-"""Traces of etcd's Raft library are explained by our Raft, and whatever is changed in them is refused at its line."""
+"""Our Raft explains traces of etcd's Raft library, and rejects altered traces at the altered line."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ Event = dict[str, Any]
 
 
 def events(name: str) -> list[Event]:
-    """The events of a trace; line 1 is the first."""
+    """Return the events of a trace. The first event is on line 1."""
     text = gzip.decompress((TRACES / f"{name}.ndjson.gz").read_bytes()).decode()
     return [json.loads(line)["event"] for line in text.splitlines()]
 
 
 def validated(*logs: list[Event]) -> Validation:
-    """What the mapping says of logs with these events."""
+    """Validate logs with these events through the etcd mapping."""
     texts = ["\n".join(map(json.dumps, log)) for log in logs]
     return validate_mapped(
         EtcdNode,
@@ -46,7 +46,7 @@ def test_a_trace_of_the_library_is_explained(name: str) -> None:
 
 
 def test_each_node_may_have_a_file_of_its_own() -> None:
-    """Then only the messages tell what was first."""
+    """Only the messages then order the events of different nodes."""
     trace = events("elections")
     nodes = dict.fromkeys(event["nid"] for event in trace)
     assert (
@@ -56,7 +56,7 @@ def test_each_node_may_have_a_file_of_its_own() -> None:
 
 
 def set_to(value: Any, *path: str) -> Callable[[Event], None]:
-    """Something else in an event, under a path of names."""
+    """Return a function that sets the field at `path` in an event."""
 
     def change(event: Event) -> None:
         inner: Any = event
@@ -94,7 +94,7 @@ ALTERED = {
 
 
 @pytest.mark.parametrize("what", ALTERED)
-def test_what_was_altered_is_refused_at_its_line(what: str) -> None:
+def test_an_altered_event_is_refused_at_its_line(what: str) -> None:
     name, line, change, guard = ALTERED[what]
     trace = events(name)[: line + 300]
     change(trace[line - 1])
@@ -106,7 +106,7 @@ def test_what_was_altered_is_refused_at_its_line(what: str) -> None:
 
 
 def test_a_leader_needs_a_majority() -> None:
-    """It has two votes of five when it says that it leads."""
+    """The node claims leadership with two of five votes."""
     trace = events("example")[:300]
     trace.insert(95, trace.pop(101))
     (refusal,) = validated(trace).refusals
@@ -115,7 +115,7 @@ def test_a_leader_needs_a_majority() -> None:
 
 
 def test_two_servers_do_not_leave_at_once() -> None:
-    """The library has joint consensus for that, and our Raft has not."""
+    """The library uses joint consensus for that, which our Raft does not have."""
     trace = events("example")[:800]
     trace[683]["prop"]["cc"]["changes"].append({"nid": "3", "action": "RemoveServer"})
     (refusal,) = validated(trace).refusals
@@ -126,7 +126,7 @@ def test_two_servers_do_not_leave_at_once() -> None:
 def test_a_second_change_waits_for_the_first() -> None:
     """The change at line 684 is applied at line 1248."""
     trace = events("example")[:1300]
-    entry = trace[686]  # of a client
+    entry = trace[686]  # a client's entry
     assert entry["name"] == "Replicate"
     entry |= {"name": "ChangeConf", "prop": {"cc": {"changes": [{"nid": "3", "action": "RemoveServer"}]}}}
     (refusal,) = validated(trace).refusals

@@ -1,4 +1,4 @@
-"""Logs in the forms that people have them in: the same verdict, a refusal with its cause, or a note of what was left out."""
+"""Logs in common formats get the same verdict, an error with its cause, or a note about ignored content."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ HASTY = [line for line in LINES if line != LINES[4]]
 
 
 def lines(data: list[dict[str, object]], before: str = "", after: str = "") -> str:
-    """JSON lines, each with something around it."""
+    """Return JSON lines, each with a prefix and a suffix."""
     return "".join(f"{before}{json.dumps(line, ensure_ascii=False)}{after}\n" for line in data)
 
 
@@ -69,7 +69,7 @@ FORMS: dict[str, Write] = {
 
 @pytest.fixture
 def validate(tmp_path: Path) -> Callable[[bytes], Result]:
-    """The command for a file with this content."""
+    """Return a function that runs the command on a file with the given content."""
 
     def run(content: bytes) -> Result:
         file = tmp_path / "run.log"
@@ -89,8 +89,8 @@ def test_the_same_log_is_explained_in_every_form(validate: Callable[[bytes], Res
 
 
 @pytest.mark.parametrize("form", FORMS)
-def test_and_the_same_line_is_not_in_every_form(validate: Callable[[bytes], Result], form: str) -> None:
-    """The number is that of the line in the file, as an editor shows it."""
+def test_the_same_line_is_rejected_in_every_form(validate: Callable[[bytes], Result], form: str) -> None:
+    """The line number refers to the file as an editor shows it."""
     content = FORMS[form](HASTY)
     found = validate(content)
     text = {"gz": gzip.decompress, "xz": lzma.decompress, "bz2": bz2.decompress}.get(form, bytes)(content)
@@ -100,7 +100,7 @@ def test_and_the_same_line_is_not_in_every_form(validate: Callable[[bytes], Resu
     assert found.exit_code == 1
 
 
-def test_what_is_left_out_is_told(validate: Callable[[bytes], Result]) -> None:
+def test_ignored_lines_and_fields_are_reported(validate: Callable[[bytes], Result]) -> None:
     others = 'listening on :80\n{"level": "info", "msg": "ready"}\n'
     marked = [{"level": "info", **line} for line in LINES]
     told = " ".join(validate((others + lines(marked)).encode()).stdout.split())
@@ -112,7 +112,7 @@ def test_what_is_left_out_is_told(validate: Callable[[bytes], Result]) -> None:
 
 COMMITS = '{"action": "tm_commits"}\n'
 REFUSED = {
-    # what stands in the log: what the message says, with its place
+    # log text: the location and the message of the error
     COMMITS + '2026 F {"action": "tm_com\n': (":2:", "holds no JSON object"),
     COMMITS + 'mits", "state": {"decision": "COMMIT"}}\n': (
         ":2:",
@@ -145,7 +145,7 @@ REFUSED = {
 
 
 @pytest.mark.parametrize("text", REFUSED)
-def test_what_may_have_been_meant_for_the_spec_is_refused(
+def test_a_malformed_line_that_may_describe_a_step_is_refused(
     validate: Callable[[bytes], Result], text: str
 ) -> None:
     place, told = REFUSED[text]
@@ -166,7 +166,7 @@ def test_a_log_may_come_from_another_command() -> None:
 
 
 def test_the_lines_of_several_containers_may_interleave(validate: Callable[[bytes], Result]) -> None:
-    """`docker compose logs` puts them together as they come, here one container after the other."""
+    """`docker compose logs` merges lines in arrival order. Here, all lines of one container come first."""
     manager = [line for line in LINES if str(line.get("action", "tm_")).startswith("tm_")]
     banks = [line for line in LINES if line not in manager]
     found = validate((lines(manager, "manager-1  | ") + lines(banks, "bank-1     | ")).encode())
@@ -192,8 +192,8 @@ def test_any_text_is_a_log_or_refused(text: str) -> None:
         return
 
 
-def test_what_json_lacks_does_no_harm_beside_a_step(tmp_path: Path) -> None:
-    """NaN, and names that are given twice; under a name that a spec looks at both are refused."""
+def test_invalid_json_is_tolerated_only_in_ignored_fields(tmp_path: Path) -> None:
+    """NaN and duplicate keys are accepted in fields that the spec does not read."""
     file = tmp_path / "log.jsonl"
     file.write_text('{"action": "tm_commits", "level": "info", "level": "warn", "load": NaN}\n')
     (line,) = read_log(str(file)).lines

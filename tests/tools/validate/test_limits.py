@@ -1,4 +1,4 @@
-"""What is not known is not denied: bounds, budgets, and behaviours that violate what another keeps."""
+"""Bounds and budgets make a validation unknown, not failed. Also tests explanations that violate a property."""
 
 from __future__ import annotations
 
@@ -53,8 +53,8 @@ class Pump(Model[State]):
         return not s.forced
 
 
-def test_beyond_a_bound_nothing_is_known(tmp_path: Path) -> None:
-    """The fourth step leaves the bounds of the count; with larger ones, it is explained."""
+def test_a_log_that_exceeds_a_bound_is_unknown(tmp_path: Path) -> None:
+    """The fourth step exceeds the bound on the count. With a larger bound, the log is explained."""
     lines = [{"action": "turns", "arguments": {"by": 1}}] * 4
     found = judged(Pump(), tmp_path, [lines])
     assert (found.verdict, found.exit_code, found.explained) == ("unknown", 3, 3)
@@ -63,20 +63,20 @@ def test_beyond_a_bound_nothing_is_known(tmp_path: Path) -> None:
     assert judged(Pump(most=4), tmp_path, [lines]).verdict == "explained"
 
 
-def test_a_bound_that_no_step_of_the_log_reaches_leaves_nothing_open(tmp_path: Path) -> None:
+def test_a_bound_that_the_log_does_not_reach_keeps_the_verdict_definite(tmp_path: Path) -> None:
     lines = [{"action": "turns", "state": {"count": 1}}, {"action": "turns", "state": {"count": 1}}]
     assert judged(Pump(), tmp_path, [lines]).verdict == "not explained"
 
 
-def test_only_steps_within_the_bounds_are_said_to_lead_to_what_was_logged(tmp_path: Path) -> None:
-    """From two, a step by two would leave them."""
+def test_only_steps_within_the_bounds_are_suggested_as_alternatives(tmp_path: Path) -> None:
+    """From a count of two, a step by two would exceed the bound."""
     lines = [{"action": "turns", "arguments": {"by": 2}}, {"action": "forces", "state": {"forced": False}}]
     (refusal,) = judged(Pump(), tmp_path, [lines]).refusals
     assert refusal.others == ("turns(by=1)",)
 
 
-def test_a_behaviour_that_keeps_the_properties_is_preferred(tmp_path: Path) -> None:
-    """The first to be found violates one."""
+def test_an_explanation_that_satisfies_the_properties_is_preferred(tmp_path: Path) -> None:
+    """The first explanation that is found violates a property."""
     found = judged(Pump(), tmp_path, [[{"state": {"count": 1}}]], skip=0)
     assert found.verdict == "explained"
     assert found.trace is not None
@@ -84,10 +84,10 @@ def test_a_behaviour_that_keeps_the_properties_is_preferred(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize(("count", "sure"), [(1, True), (3, False)])
-def test_it_is_said_whether_every_explanation_violates_a_property(
+def test_the_result_says_whether_every_explanation_violates_a_property(
     tmp_path: Path, count: int, sure: bool
 ) -> None:
-    """Near the bound of the count, others may lie beyond it."""
+    """Near the bound on the count, other explanations may lie beyond it."""
     lines = [{"action": "forces"}, {"state": {"count": count}}]
     found = judged(Pump(), tmp_path, [lines], skip=0 if sure else 2)
     assert found.verdict == "violated"
@@ -106,7 +106,7 @@ class Slow(Pump):
 
 
 @pytest.mark.parametrize(("by", "verdict"), [(1, "explained"), (2, "violated")])
-def test_a_log_is_held_to_what_is_promised_of_steps(tmp_path: Path, by: int, verdict: str) -> None:
+def test_step_properties_are_checked_on_a_log(tmp_path: Path, by: int, verdict: str) -> None:
     lines = [{"action": "turns", "arguments": {"by": step}} for step in (1, by)]
     found = judged(Slow(), tmp_path, [lines])
     assert found.verdict == verdict
@@ -121,7 +121,7 @@ class Impatient(Meter):
     CHECK_EVERY_S = 0.0
 
 
-def test_a_budget_that_runs_out_is_told_with_what_was_explained(tmp_path: Path) -> None:
+def test_an_exhausted_budget_is_reported_as_unknown(tmp_path: Path) -> None:
     files = write(tmp_path, [[{"action": "tm_commits"}]])
     logs = tuple(read_log(str(file)) for file in files)
     found = validate(ValidationRequest(TwoPhaseCommit, logs, (), 0, Impatient(Budget(timeout_s=1e-9))))
@@ -131,8 +131,8 @@ def test_a_budget_that_runs_out_is_told_with_what_was_explained(tmp_path: Path) 
     assert found.refusals == ()
 
 
-def test_a_budget_of_the_environment_is_a_bound(tmp_path: Path) -> None:
-    """After the last crash that the model allows, another one is not denied."""
+def test_a_fault_budget_is_a_bound(tmp_path: Path) -> None:
+    """One crash more than the model allows makes the result unknown."""
     model = Raft(crashes=1, lossy=False)
     crash = {"action": "node_crashes", "arguments": {"node": "n1"}}
     inside = {"action": "node_crashes_while_sending"}
@@ -142,8 +142,7 @@ def test_a_budget_of_the_environment_is_a_bound(tmp_path: Path) -> None:
         assert "crashes" in found.bounds[0][0]
 
 
-def test_members_of_a_bag_are_asked_with_their_copies() -> None:
-    """As often as they are named."""
+def test_members_of_a_bag_are_matched_with_their_multiplicity() -> None:
     kind = BagType(IntType(1, 5), capacity=3, max_count=None)
     data = {"x": {"#has": [4, 4]}}
     known = parse_partial(Line("log", 1, dumps(data), data).root["x"], kind)

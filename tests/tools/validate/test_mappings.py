@@ -1,4 +1,4 @@
-"""`quorate validate --from`: which mapping is meant, and logs as people have them."""
+"""`quorate validate --from`: selecting a mapping, and reading real-world logs."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ Validate = Callable[..., Result]
 
 @pytest.fixture
 def validate() -> Validate:
-    """The command with its arguments."""
+    """Return a function that runs the command with the given arguments."""
     return lambda *given: CliRunner().invoke(group, ["validate", *map(str, given)], prog_name="quorate")
 
 
@@ -34,7 +34,7 @@ def test_a_copy_of_a_mapping_is_named_by_its_file(validate: Validate, tmp_path: 
         )
 
 
-def test_a_mistake_in_a_mapping_is_no_verdict_on_the_log(validate: Validate, tmp_path: Path) -> None:
+def test_an_error_in_a_mapping_is_not_blamed_on_the_log(validate: Validate, tmp_path: Path) -> None:
     mine = tmp_path / "mine.py"
     mine.write_text(COPY.read_text().replace("self.rules.commits", "self.rules.comits"))
     found = validate("raft", "--from", mine, TRACE)
@@ -53,7 +53,7 @@ def test_a_mistake_in_a_mapping_is_no_verdict_on_the_log(validate: Validate, tmp
         ("raft", f"{COPY}:Other", "raft_from_etcd.py:EtcdNode"),
     ],
 )
-def test_what_is_no_mapping_for_the_spec_is_refused(
+def test_a_mapping_that_does_not_fit_the_spec_is_refused(
     validate: Validate, spec: str, named: str, said: str
 ) -> None:
     found = validate(spec, "--from", named, TRACE)
@@ -61,8 +61,8 @@ def test_what_is_no_mapping_for_the_spec_is_refused(
     assert said in found.output
 
 
-def test_a_log_may_have_other_lines_and_a_mark(validate: Validate, tmp_path: Path) -> None:
-    """What the mapping does not know is counted."""
+def test_a_log_may_have_unrelated_lines_and_a_byte_order_mark(validate: Validate, tmp_path: Path) -> None:
+    """The report counts the lines that the mapping does not recognise."""
     lines = gzip.decompress(TRACE.read_bytes()).decode().splitlines()[:50]
     lines[10:10] = ["listening on port 80", '{"level": "info", "msg": "started"}']
     log = tmp_path / "log.txt"
@@ -82,10 +82,10 @@ def test_a_log_may_have_other_lines_and_a_mark(validate: Validate, tmp_path: Pat
         (lambda number, line: '"nid":"2","state"' not in line, "no line from node 2"),
     ],
 )
-def test_a_trace_that_lacks_lines_is_not_judged(
+def test_an_incomplete_trace_is_refused(
     validate: Validate, tmp_path: Path, kept: Callable[[int, str], bool], said: str
 ) -> None:
-    """Nobody knows what the nodes held before, or what others have sent."""
+    """The earlier state of the nodes, or the messages of other nodes, would be unknown."""
     lines = gzip.decompress(TRACE.read_bytes()).decode().splitlines()
     log = tmp_path / "log.jsonl"
     log.write_text("\n".join(line for number, line in enumerate(lines, 1) if kept(number, line)))

@@ -1,4 +1,4 @@
-"""Whatever a log holds, it is understood, or a mistake with its place: never a crash."""
+"""Any log is either understood or refused with a location. It never causes a crash."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NONSENSE = [
 
 
 def spoiled(data: Any, random: Random) -> Any:
-    """JSON in which one part is nonsense."""
+    """Return JSON in which one part is replaced with nonsense."""
     data = deepcopy(data)
     inner: Any = data
     while True:
@@ -34,7 +34,7 @@ def spoiled(data: Any, random: Random) -> Any:
         inner = inner[step]
 
 
-def test_nonsense_in_a_line_is_understood_or_pointed_at() -> None:
+def test_nonsense_in_a_line_is_understood_or_refused_with_a_location() -> None:
     declaration = declare(TwoPhaseCommitSites())
     lines = behaviour(TwoPhaseCommitSites(), 12, 1)
     places = []

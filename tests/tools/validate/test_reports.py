@@ -1,4 +1,4 @@
-"""What `quorate validate` tells: where a log parts from the spec and why, to the letter."""
+"""The exact output of `quorate validate`: where a log diverges from the spec, and why."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ Validate = Callable[..., Result]
 
 @pytest.fixture
 def validate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Validate:
-    """`validate(spec, text, ..., options=...)`: the command for logs with these texts."""
+    """Return `validate(spec, text, ..., options=...)`, which runs the command on logs with these texts."""
     monkeypatch.chdir(tmp_path)
-    linecache.clearcache()  # which other logs of these names may be in
+    linecache.clearcache()  # it may hold earlier logs with the same names
 
     def run(spec: str, *texts: str, options: str = "") -> Result:
         files = [f"log{number}.jsonl" for number, _ in enumerate(texts, start=1)]
@@ -42,7 +42,7 @@ def validate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Validate:
 
 
 def without(number: int) -> str:
-    """The log without one line; numbers count from 1."""
+    """Return the log without one line, counting from 1."""
     lines = COMMITS.splitlines(keepends=True)
     return "".join(lines[: number - 1] + lines[number:])
 
@@ -66,7 +66,7 @@ ALTERED = {
 
 @pytest.mark.parametrize("name", ALTERED)
 def test_an_altered_log_stops_where_it_was_altered(validate: Validate, golden: Any, name: str) -> None:
-    """The last but one is explained still: the action was left out, and nothing else."""
+    """The case `unnamed` is still explained, because it only omits the name of an action."""
     found = validate("two-phase-commit", ALTERED[name], options="--skip 0")
     golden(f"validation/{name}.txt", f"{found.stdout}exit {found.exit_code}\n")
     assert found.exit_code == int(name != "unnamed")
@@ -83,7 +83,7 @@ def test_a_step_that_is_missing_is_named_and_can_be_filled_in(validate: Validate
 
 
 def test_several_logs_interleave_in_any_way_unless_times_order_them(validate: Validate) -> None:
-    """The transaction manager's log comes first on the command line, and cannot begin."""
+    """The transaction manager's log comes first on the command line, but its first step cannot come first."""
     manager = [line for line in COMMITS.splitlines() if '"tm_' in line]
     others = [line for line in COMMITS.splitlines() if '"tm_' not in line]
     assert validate("two-phase-commit", "\n".join(manager), "\n".join(others)).exit_code == 0
@@ -106,7 +106,7 @@ def test_several_logs_interleave_in_any_way_unless_times_order_them(validate: Va
 
 
 def test_the_behaviour_that_was_found_can_be_replayed(validate: Validate) -> None:
-    """Also as much of it as there is."""
+    """If the log is only partly explained, that prefix is saved."""
     for text, steps in ((COMMITS, 6), (ALTERED["state"], 4)):
         told = validate("two-phase-commit", text, options="--save-trace found.json").stderr
         assert "lines is in found.json" in told
@@ -116,14 +116,16 @@ def test_the_behaviour_that_was_found_can_be_replayed(validate: Validate) -> Non
         )
 
 
-def test_a_violated_property_is_told_though_the_log_is_explained(validate: Validate, golden: Any) -> None:
+def test_a_violated_property_is_reported_although_the_log_is_explained(
+    validate: Validate, golden: Any
+) -> None:
     text = COMMITS + '{"action": "rm_chooses_to_abort", "arguments": {"rm": "rm2"}}\n'
     found = validate("two-phase-commit-unilateral-abort", text)
     golden("validation/violated.txt", f"{found.stdout}exit {found.exit_code}\n")
     assert found.exit_code == 1
 
 
-def test_json_says_the_same(validate: Validate) -> None:
+def test_json_report(validate: Validate) -> None:
     data = json.loads(validate("two-phase-commit", ALTERED["state"], options="--format json").stdout)
     assert (data["schema"], data["verdict"], data["exit_code"]) == (
         "quorate.validation/1",
@@ -158,13 +160,13 @@ BAD_LOGS = {
 
 
 @pytest.mark.parametrize("name", BAD_LOGS)
-def test_a_line_that_is_not_understood_is_pointed_at(validate: Validate, golden: Any, name: str) -> None:
+def test_an_invalid_line_is_reported_with_its_location(validate: Validate, golden: Any, name: str) -> None:
     found = validate("two-phase-commit", BAD_LOGS[name])
     assert (found.exit_code, found.stdout) == (2, "")
     golden(f"validation/bad/{name}.txt", found.stderr)
 
 
-def test_logs_that_contradict_each_other_are_no_logs_of_one_system(validate: Validate) -> None:
+def test_logs_with_conflicting_constants_are_refused(validate: Validate) -> None:
     other = COMMITS.replace('"rms": 2', '"rms": 3')
     assert (
         "the constant `rms` is 3 here, and 2 in log1.jsonl:1"
@@ -172,7 +174,7 @@ def test_logs_that_contradict_each_other_are_no_logs_of_one_system(validate: Val
     )
 
 
-def test_a_log_that_is_not_there_is_a_mistake_in_the_call() -> None:
+def test_a_missing_log_file_is_a_call_error() -> None:
     found = CliRunner().invoke(group, ["validate", "two-phase-commit", "nowhere.jsonl"])
     assert found.stderr.startswith("error[log/no-file]: the file `nowhere.jsonl` cannot be read")
     assert found.exit_code == 2

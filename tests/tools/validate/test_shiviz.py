@@ -1,4 +1,4 @@
-"""Journals as a log for ShiViz: clocks that order causes before effects, whatever order the journals are read in."""
+"""Exporting journals for ShiViz: vector clocks order causes before effects, in any order of the journals."""
 
 from __future__ import annotations
 
@@ -43,15 +43,15 @@ LOGS: dict[Node, list[JournalEntry]] = {
 
 
 @pytest.mark.parametrize("order", [*permutations(LOGS)])
-def test_a_step_knows_of_all_that_led_to_it(order: tuple[Node, ...]) -> None:
+def test_a_vector_clock_covers_all_causes_of_its_step(order: tuple[Node, ...]) -> None:
     found = [(node, clock) for node, _, clock in in_causal_order({node: LOGS[node] for node in order})]
     last = dict(found)
     assert last == {A: {A: 3, B: 2}, B: {A: 2, B: 2}, C: {A: 2, C: 3}}
-    for node, clock in found:  # ShiViz refuses a clock that knows of a step that is not there
+    for node, clock in found:  # ShiViz rejects a clock that refers to a missing step
         assert clock[node] == 1 + sum(other == node for other, _ in found[: found.index((node, clock))])
 
 
-def test_the_log_is_as_its_first_line_says() -> None:
+def test_the_log_matches_the_regular_expression_on_its_first_line() -> None:
     first, blank, rest = shiviz(LOGS, NAMES).split("\n", 2)
     assert (first, blank) == (EXPRESSION, "")
     events = re.findall(EXPRESSION.replace("(?<", "(?P<"), rest)
@@ -65,7 +65,7 @@ def test_the_log_is_as_its_first_line_says() -> None:
     assert json.loads(events[-1][1]).keys() <= {"n1", "n2", "n3"}
 
 
-def test_a_message_that_arrives_twice_or_that_no_journal_has_holds_nothing_up() -> None:
+def test_duplicate_and_unmatched_messages_do_not_block_the_export() -> None:
     twice: dict[Node, list[JournalEntry]] = {
         A: [step(Start(), Send(B, "ask"))],
         B: [

@@ -1,4 +1,4 @@
-"""The runs that come with the specs: actions alone, which the specs still take, to the end that each run is there for."""
+"""The runs that ship with the specs list only actions. Each must still replay and reach its intended outcome."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ FIGURE_8 = ROOT / "specs" / "runs" / "raft-figure-8.run.json"
 
 
 def opened(file: Path, spec: str | None = None) -> tuple[Declaration, RecordedTrace]:
-    """A run, and the model that it is of, or another one with the same constants."""
+    """Load a stored run and its model, or another spec with the same constants."""
     recorded = read_trace(parse(file.read_text()))
     return declare(instantiate_recorded(find(spec or recorded.spec), recorded.constants, ())), recorded
 
 
 @pytest.mark.parametrize("file", RUNS, ids=lambda file: file.name)
-def test_a_stored_run_still_comes_to_its_end(file: Path) -> None:
-    """Of a broken variant its property is false there; of a protocol that holds, its `sometimes` is true."""
+def test_a_stored_run_still_reaches_its_outcome(file: Path) -> None:
+    """A broken variant's run ends in a violation. A correct protocol's run ends where its `sometimes` holds."""
     model, recorded = opened(file)
     found = replay(model, recorded)
     assert found.divergence is None, found.divergence
@@ -40,7 +40,7 @@ def test_a_stored_run_still_comes_to_its_end(file: Path) -> None:
 
 
 def test_figure_8_shows_that_a_committed_entry_is_overwritten() -> None:
-    """The leader of term 3 counts an entry of term 1 as committed; the leader of term 4 takes it away from it."""
+    """The leader of term 3 commits an entry of term 1, and the leader of term 4 overwrites it."""
     model, recorded = opened(FIGURE_8)
     behaviour = replay(model, recorded).behaviour
     logs = [{repr(n): server.log for n, server in move.state.nodes.items()} for move in behaviour]
@@ -64,7 +64,7 @@ def test_raft_takes_the_same_steps_and_commits_nothing() -> None:
     assert all(server.commit_index == 0 for server in found.behaviour[-1].state.nodes.values())
 
 
-def test_a_run_that_does_not_say_where_it_begins_begins_in_the_only_initial_state() -> None:
+def test_a_run_without_an_initial_state_starts_in_the_only_one() -> None:
     model, recorded = opened(FIGURE_8)
     first, *others = recorded.steps
     assert replay(model, evolve(recorded, steps=({"action": None}, *others))).divergence is None
@@ -76,7 +76,7 @@ def test_a_run_that_does_not_say_where_it_begins_begins_in_the_only_initial_stat
 
 
 def test_a_run_does_not_leave_the_bounds_of_the_spec() -> None:
-    """Where no state was recorded, nothing else would notice."""
+    """The run records no states, so only the bounds check can notice."""
     model, recorded = opened(FIGURE_8)
     small = declare(instantiate_recorded(type(model.model), recorded.constants, ("max_term=1",)))
     found = replay(small, recorded)
@@ -86,7 +86,7 @@ def test_a_run_does_not_leave_the_bounds_of_the_spec() -> None:
 
 
 def test_a_trace_has_states_and_a_run_has_actions() -> None:
-    """What has neither is refused, and so is a trace from which states are missing."""
+    """A step with neither is refused, and so is a trace with missing states."""
     data = json.loads(FIGURE_8.read_text())
     with pytest.raises(CallError, match="not an object with an action and a state"):
         read_trace({**data, "schema": "quorate.trace/1"})
