@@ -1,4 +1,4 @@
-"""The step after which it was too late: the last one that the correct protocol does not take."""
+"""The decisive step of a counterexample: the last one that the correct protocol would not take."""
 
 from __future__ import annotations
 
@@ -113,8 +113,8 @@ def decisive(model: Model[Account], violated: str = "is_fine") -> Decisive | Non
     return trace.decisive
 
 
-def test_a_step_with_another_outcome_is_decisive_and_says_which() -> None:
-    """The first two steps differ too, but after them the purse could still have stopped."""
+def test_a_step_with_another_outcome_is_decisive_and_the_difference_is_named() -> None:
+    """The first two steps differ too, but after them the purse could still have avoided the violation."""
     assert decisive(Finds()) == Decisive(3, "purse", "in the base spec purse, money is 1, not 2")
 
 
@@ -122,19 +122,19 @@ def test_an_action_that_the_correct_protocol_lacks_is_decisive() -> None:
     assert decisive(Steals()) == Decisive(1, "purse", "the base spec purse has no such action")
 
 
-def test_a_broken_variant_is_not_what_others_are_compared_with() -> None:
+def test_a_broken_variant_is_never_the_reference() -> None:
     found = decisive(Fails())
     assert found is not None
     assert found.protocol == "purse"
 
 
-def test_nothing_is_said_without_a_correct_protocol_that_would_have_done_otherwise() -> None:
+def test_there_is_no_decisive_step_without_a_correct_protocol_that_differs() -> None:
     assert decisive(Alone()) is None
     assert decisive(StillCareless()) is None
     assert decisive(Promises(), "is_rich") is None
 
 
-def test_a_run_of_a_node_protocol_tells_the_first_difference() -> None:
+def test_a_trace_of_a_node_protocol_names_the_first_difference() -> None:
     from specs.consensus.raft import RaftFirstVoteLeads
 
     trace = check(RaftFirstVoteLeads(crashes=0), properties=["election_safety"])["election_safety"].trace

@@ -1,4 +1,4 @@
-"""A model that passes is checked with larger bounds, which may show what the small ones hide."""
+"""A model that passes is rechecked with larger bounds, which may expose bugs that small ones hide."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def tried(model: Counters, **given: object) -> list[tuple[dict[str, int], str]]:
 
 
 def test_each_bound_is_raised_in_turn_and_then_all_together() -> None:
-    """Neither the size of a sort nor what bounds nothing is raised."""
+    """Sizes of sorts, and constants that bound nothing, are not raised."""
     assert tried(Counters()) == [
         ({"most": 3}, "holds"),
         ({"other": 3}, "holds"),
@@ -100,13 +100,13 @@ def test_each_bound_is_raised_in_turn_and_then_all_together() -> None:
 
 
 def test_nothing_larger_is_tried_unless_asked() -> None:
-    """As in every released version."""
+    """This is the default of `check` in every released version."""
     found = check(Counters(bad=4))
     assert (found.holds, found.larger_bounds) == (True, ())
 
 
 def test_a_violation_beyond_the_bounds_is_the_result() -> None:
-    """With the constants that show it, so that its trace can be replayed."""
+    """The result has the constants that expose the violation, so that its trace can be replayed."""
     found = check(Counters(bad=4), larger_bounds=["most"])
     assert [prop.name for prop in found.violated] == ["small"]
     assert dict(found.constants)["most"] == 3
@@ -115,7 +115,6 @@ def test_a_violation_beyond_the_bounds_is_the_result() -> None:
 
 
 def test_a_violation_may_need_two_larger_bounds() -> None:
-    """Neither alone shows it."""
     found = check(Counters(worse=7), larger_bounds=["most", "other"])
     constants = dict(found.constants)
     assert (constants["most"], constants["other"]) == (3, 3)
@@ -123,14 +122,13 @@ def test_a_violation_may_need_two_larger_bounds() -> None:
 
 
 def test_a_constant_that_was_chosen_is_never_changed() -> None:
-    """One whose value is not its default was."""
+    """A constant counts as chosen if its value differs from its default."""
     found = check(Counters(most=1, bad=3), larger_bounds=True)
     assert found.holds
     assert {name for one in found.larger_bounds for name, _ in one.constants} == {"other"}
 
 
-def test_what_does_not_pass_is_not_looked_at_again() -> None:
-    """A violation is one with any bounds."""
+def test_a_failing_model_is_not_rechecked() -> None:
     assert check(Counters(bad=1), larger_bounds=True).larger_bounds == ()
 
 
@@ -141,8 +139,8 @@ class Faults(Counters):
     other: Annotated[int, Relaxed(1, "the other counts")] = 0
 
 
-def test_an_assumption_is_no_bound() -> None:
-    """Without it the question is another one."""
+def test_an_assumption_is_not_raised_like_a_bound() -> None:
+    """Changing it would check a different claim."""
     names = {name for constants, _ in tried(Faults()) for name in constants}
     assert names == {"most"}
 
@@ -160,8 +158,8 @@ class Refuses(Counters):
         return evolve(s, m=[1, 2, 3][s.m])
 
 
-def test_constants_that_the_model_cannot_stand_end_no_check() -> None:
-    """Neither a constructor that refuses them nor an action that raises."""
+def test_larger_constants_that_the_model_rejects_do_not_fail_the_check() -> None:
+    """A constructor may refuse them, or an action may raise."""
     found = check(Refuses(), larger_bounds=True)
     assert found.holds
     assert [(one.constants, one.outcome) for one in found.larger_bounds] == [((("other", 3),), "refused")]
@@ -182,8 +180,8 @@ class Far(Counters):
         return s.n == 3
 
 
-def test_a_larger_bound_may_reach_what_a_small_one_does_not() -> None:
-    """The verdict stays open, and the report says which constant is too small."""
+def test_a_larger_bound_may_reach_a_sometimes_that_a_small_one_misses() -> None:
+    """The verdict stays unknown, and the report says which constant is too small."""
     found = check(Far(), larger_bounds=["most"])
     assert (found.exit_code, found["three"].holds) == (3, False)
     assert "6  holds, reaches three" in render_brief(found)
@@ -199,7 +197,7 @@ class Lease(Counters):
 
 
 def test_a_constant_that_is_written_into_a_state_is_no_bound() -> None:
-    """As the length of a lease is."""
+    """The length of a lease is an example."""
     names = {name for constants, _ in tried(Lease()) for name in constants}
     assert names == {"most"}
 
@@ -269,7 +267,7 @@ class Noisy(Model[Wide]):
 
 @pytest.fixture
 def no_room(monkeypatch):
-    """No exhaustive search with larger bounds fits the budget."""
+    """Shrink the budget so that no exhaustive search with larger bounds fits."""
     monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
     monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
 

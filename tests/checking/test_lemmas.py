@@ -1,4 +1,4 @@
-"""Lemmas in searches: left out unless they are asked for, and then judged like any `always`."""
+"""A search skips lemmas unless they are requested, and then checks them like any invariant."""
 
 from __future__ import annotations
 
@@ -103,14 +103,14 @@ def engine(request: pytest.FixtureRequest) -> Any:
 
 
 def test_a_search_leaves_lemmas_out(engine: Any) -> None:
-    """A false one too: it is no promise."""
+    """Even a false lemma is skipped, because it is not one of the spec's properties."""
     result = check(Pairs(), engine=engine)
     assert names(result) == PROMISES
     assert result.verdict.evidence is Evidence.EXHAUSTIVE
 
 
-def test_a_lemma_that_is_asked_for_by_its_name_is_judged_alone(engine: Any) -> None:
-    """The others are left out, and so are the promises."""
+def test_a_lemma_that_is_selected_by_name_is_checked_alone(engine: Any) -> None:
+    """The other lemmas and the properties are skipped."""
     result = check(Pairs(), properties=["n_is_below_ten"], engine=engine)
     assert [(p.name, p.kind, str(p.verdict)) for p in result.properties] == [
         ("n_is_below_ten", "lemma", "exhaustive for this size")
@@ -118,8 +118,8 @@ def test_a_lemma_that_is_asked_for_by_its_name_is_judged_alone(engine: Any) -> N
     assert result.holds
 
 
-def test_all_lemmas_are_judged_after_the_promises(engine: Any) -> None:
-    """A false one fails, as an `always` does, at its shortest counterexample and with the reason."""
+def test_all_lemmas_are_checked_after_the_properties(engine: Any) -> None:
+    """A false lemma fails like an invariant, with a shortest counterexample and the reason."""
     result = check(Pairs(), lemmas=True, keep_going=True, engine=engine)
     assert names(result) == ["never_odd", "full", *LEMMAS, "deadlock_freedom"]
     assert [prop.name for prop in result.violated] == ["n_stays_small"]
@@ -132,19 +132,19 @@ def test_all_lemmas_are_judged_after_the_promises(engine: Any) -> None:
 
 
 def test_lemmas_are_added_to_the_properties_that_are_named(engine: Any) -> None:
-    """As `--property never_odd --lemmas` does."""
+    """This is what `--property never_odd --lemmas` does."""
     result = check(Reaches(), properties=["never_odd"], lemmas=True, engine=engine)
     assert names(result) == ["never_odd", "n_is_even", "n_stays_small"]
 
 
 def test_a_variant_inherits_lemmas_and_overrides_what_they_call(engine: Any) -> None:
-    """What is false for the base may be true for the variant."""
+    """A lemma that is false for the base may be true for the variant."""
     result = check(Reaches(), lemmas=True, engine=engine)
     assert names(result) == ["never_odd", "full", "n_is_even", "n_stays_small", "deadlock_freedom"]
     assert result.holds
 
 
-def test_a_name_that_is_none_suggests_a_lemma() -> None:
+def test_a_misspelt_name_suggests_a_lemma() -> None:
     """Lemmas may be named wherever properties may."""
     with pytest.raises(CallError) as caught:
         check(Pairs(), properties=["n_is_ever"])
@@ -152,15 +152,14 @@ def test_a_name_that_is_none_suggests_a_lemma() -> None:
 
 
 @pytest.mark.parametrize("walker", ["python", "native"])
-def test_random_behaviours_judge_lemmas_too(walker: Any) -> None:
-    """Where they are asked for."""
+def test_a_simulation_checks_lemmas_on_request(walker: Any) -> None:
     assert names(simulate(Pairs(), behaviours=5, depth=9, engine=walker)) == PROMISES
     result = simulate(Pairs(), behaviours=5, depth=9, engine=walker, lemmas=True)
     assert [prop.name for prop in result.violated] == ["n_stays_small"]
 
 
 def test_a_state_machine_checks_a_lemma_that_is_named() -> None:
-    """And none by itself."""
+    """By default it checks none."""
     assert [p.name for p in state_machine(Pairs()).checks.always] == ["never_odd"]
     walked = state_machine(Pairs(), ["n_stays_small"])
     assert [p.name for p in walked.checks.always] == ["n_stays_small"]
@@ -179,7 +178,7 @@ def test_a_counterexample_to_a_lemma_can_be_replayed() -> None:
 
 
 def test_a_program_has_the_lemmas_after_the_properties() -> None:
-    """As predicates of their own kind, which are printed as such."""
+    """They are predicates of the kind `lemma`, and are printed as such."""
     program = compile_model(declare(Pairs()))
     verify(program)
     assert [(p.name, p.kind) for p in program.properties] == [
@@ -193,7 +192,7 @@ def test_a_program_has_the_lemmas_after_the_properties() -> None:
 
 
 def test_generated_code_numbers_lemmas_after_every_always() -> None:
-    """So that leaving them out changes no other number."""
+    """Omitting the lemmas then changes no other number."""
     declaration = declare(Pairs())
     made = generate_code(compile_model(declaration))
     assert made.always == ("never_odd", *LEMMAS)
@@ -201,7 +200,7 @@ def test_generated_code_numbers_lemmas_after_every_always() -> None:
 
 
 def test_a_lemma_that_cannot_be_compiled_harms_no_search_that_leaves_it_out() -> None:
-    """Only what is asked for is compiled."""
+    """Only the selected properties are compiled."""
     assert check(Unread(), engine="native").engine == "native"
     asked = run_check(Unread(), CheckOptions(properties=["printed_is_short"], skips_trial=True))
     assert (asked.engine, asked.holds) == ("python", True)

@@ -1,4 +1,4 @@
-"""A check that checks nothing never holds: no initial state, none within the boundary, no mark."""
+"""A check never passes vacuously because initial states are missing or excluded, or a decorator is forgotten."""
 
 from __future__ import annotations
 
@@ -74,26 +74,26 @@ class Forgets(Counter):
 
 
 def test_a_model_without_initial_states_is_a_mistake() -> None:
-    """Every property would hold of it."""
+    """Every property would hold vacuously."""
     with pytest.raises(SpecError) as raised:
         check(NeverStarts())
     assert raised.value.problem.code == "model/no-initial-state"
 
 
-def test_a_boundary_that_leaves_out_everything_shows_nothing() -> None:
+def test_a_boundary_that_excludes_every_state_is_inconclusive() -> None:
     """No state was stored, so the verdict is unknown."""
     result = check(AllOutside())
     assert (result.states.distinct, result.exit_code) == (0, 3)
     assert {str(prop.verdict) for prop in result.properties} == {"unknown"}
 
 
-def test_a_step_property_is_not_asked_of_a_step_that_changes_nothing() -> None:
+def test_a_step_property_is_not_checked_on_a_stuttering_step() -> None:
     """As in TLA+, where [][A]_v lets v stutter."""
     assert check(Grows()).holds
 
 
 def test_a_forgotten_decorator_is_noted() -> None:
-    """A method with the looks of an action or a property that nothing calls, but no helper."""
+    """The note is for an uncalled method that looks like an action or a property. Helpers get none."""
     notes = [note for note in check(Forgets()).notes if "missing?" in note]
     assert notes == [
         "`doubles` looks like an action, and nothing calls it: is @action missing?",
@@ -138,7 +138,7 @@ class Careless(Counter):
     ],
 )
 def test_the_advice_fits_the_mistake(way: int, instead: str) -> None:
-    """The usual slips of somebody who is used to mutable values."""
+    """These are the usual mistakes of someone who is used to mutable values."""
     with pytest.raises(SpecError) as raised:
         check(Careless(way=way))
     assert raised.value.problem.instead == instead
@@ -150,5 +150,4 @@ def test_reading_a_field_of_a_value_without_fields_suggests_a_test(value: object
 
 
 def test_other_exceptions_get_no_special_advice() -> None:
-    """Nothing is said where nothing is known."""
     assert advice(BufferError("no room")) == ""

@@ -1,4 +1,4 @@
-"""What a search may say at its end: bounds reached, budgets that ran out, deadlocks, `sometimes`."""
+"""The outcomes of a search: reached bounds, exhausted budgets, deadlocks and `sometimes` properties."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ class StartsOutside(Counts3):
 
 
 def test_a_type_bound_that_is_reached_is_reported_with_its_count() -> None:
-    """0..3 counted up by 1 or 2: three successors are beyond the bound, the first from n = 2."""
+    """A counter in 0..3 rises by 1 or 2. Three successors exceed the bound, the first from n = 2."""
     result = check(Counter(most=3))
     assert result.states == Counts(distinct=4, generated=9, depth=3)
     assert result.bounds_reached == (
@@ -115,7 +115,7 @@ def test_a_type_bound_that_is_reached_is_reported_with_its_count() -> None:
 
 
 def test_bounds_of_collections_are_reported_too() -> None:
-    """A log that is too long is a bound, and what lies beyond is not explored."""
+    """A log that grows too long reaches a bound, and its successors are not explored."""
     result = check(Counts3(room=1))
     (bound,) = result.bounds_reached
     assert (bound.kind, bound.bound) == ("type", "log: length <= 1 (room)")
@@ -132,8 +132,8 @@ def test_no_bound_is_reported_where_none_was_reached() -> None:
     assert result["counts_to_three"].verdict.evidence is Evidence.EXHAUSTIVE
 
 
-def test_the_boundary_has_the_meaning_of_a_constraint() -> None:
-    """A state outside is generated; it is not stored, counted as distinct, or expanded."""
+def test_the_boundary_acts_like_a_state_constraint() -> None:
+    """A state outside it is generated, but not stored, counted as distinct or expanded."""
     result = check(Graph(edges=((0, 1), (0, 2), (1, 3), (2, 3), (3, 4)), walls=frozenset({3})))
     assert result.states == Counts(distinct=3, generated=5, depth=2)
     assert result.bounds_reached == (
@@ -150,8 +150,8 @@ def test_properties_are_checked_outside_the_boundary() -> None:
     assert [step.state.n for step in result.trace.steps] == [0, 1, 2]
 
 
-def test_an_initial_state_outside_the_boundary_is_checked_and_left() -> None:
-    """It counts as generated; nothing is explored from it, and the bound is reported."""
+def test_an_initial_state_outside_the_boundary_is_checked_but_not_expanded() -> None:
+    """It counts as generated, and the bound is reported."""
     result = check(Graph(edges=((0, 1),), starts=(0, 2), walls=frozenset({0, 2}), forbidden=frozenset({2})))
     assert result.states == Counts(distinct=0, generated=2, depth=0)
     assert result["avoids_the_forbidden"].verdict.evidence is Evidence.VIOLATED
@@ -159,7 +159,7 @@ def test_an_initial_state_outside_the_boundary_is_checked_and_left() -> None:
 
 
 def test_an_initial_state_outside_its_types_is_a_mistake() -> None:
-    """Nothing can be explored from it, so it is no mere bound."""
+    """Nothing can be explored from it, so it is an error and not merely a reached bound."""
     with pytest.raises(SpecError) as raised:
         check(StartsOutside(), properties=["deadlock_freedom"])
     assert raised.value.problem.code == "state/outside-bounds"
@@ -175,7 +175,7 @@ def test_an_initial_state_outside_its_types_is_a_mistake() -> None:
     ],
 )
 def test_bounds_are_counted_by_field_and_not_by_key(path: str, general: str) -> None:
-    """The same bound of two nodes is one bound, reached twice."""
+    """The same bound on two nodes counts as one bound that was reached twice."""
     assert general_path(path) == general
 
 
@@ -195,7 +195,7 @@ def test_bounds_are_counted_by_field_and_not_by_key(path: str, general: str) -> 
 def test_a_budget_that_runs_out_leaves_everything_unknown(
     budget: dict[str, Any], reason: str, search: Any
 ) -> None:
-    """Neither a crash nor "holds": the verdict is unknown, says what ran out, and exits with 3."""
+    """The search neither crashes nor passes. It names the budget and exits with 3."""
     result = check(ENDLESS, search=search, **budget)
     assert result.stopped == reason
     assert result.verdict.evidence is Evidence.UNKNOWN
@@ -205,28 +205,28 @@ def test_a_budget_that_runs_out_leaves_everything_unknown(
 
 
 def test_a_depth_budget_counts_levels() -> None:
-    """Depth 3 holds the initial level and two more."""
+    """Depth 3 covers the initial level and two more."""
     result = check(TwoPhaseCommit(rms=2), max_depth=3)
     assert result.states.depth == 3
     assert result.exit_code == 3
 
 
 def test_a_budget_also_stops_endless_initial_states() -> None:
-    """The search asks its meter while it is still taking in where a model may start."""
+    """The search also checks its budget while it enumerates initial states."""
     result = check(Clock(hours=100), max_states=10)
     assert result.states == Counts(distinct=10, generated=10, depth=1)
     assert result.exit_code == 3
 
 
 def test_an_interruption_is_a_budget_that_ran_out() -> None:
-    """Ctrl-C in a terminal ends with what is known so far."""
+    """Ctrl-C returns the results so far."""
     result = check(ENDLESS, stopped=lambda: True)
     assert result.stopped == "interrupted"
     assert result.exit_code == 3
 
 
 def test_a_violation_counts_even_where_a_budget_ran_out() -> None:
-    """What was refuted before is violated; the rest is known to some depth."""
+    """A property that was already refuted stays violated. The others hold to some depth."""
     result = check(TwoPhaseCommitUnilateralAbort(rms=2), keep_going=True, max_states=78, symmetry=False)
     assert result["consistency"].verdict.evidence is Evidence.VIOLATED
     assert result["commit_validity"].verdict.evidence is Evidence.BOUNDED
@@ -234,7 +234,7 @@ def test_a_violation_counts_even_where_a_budget_ran_out() -> None:
 
 
 def test_progress_is_reported_while_searching() -> None:
-    """The sink sees growing numbers, memory among them."""
+    """The callback receives growing counts, and the memory use."""
     seen: list[Any] = []
 
     def record(progress: Any) -> None:
@@ -250,14 +250,14 @@ def test_progress_is_reported_while_searching() -> None:
 
 
 def test_a_sometimes_that_no_state_satisfies_is_violated() -> None:
-    """An exhaustive search that meets no bound shows that it cannot happen."""
+    """An exhaustive search that reaches no bound shows that it is unreachable."""
     result = check(Counts3())
     assert result["gets_to_four"].verdict.evidence is Evidence.VIOLATED
     assert result.exit_code == 1
 
 
 def test_a_sometimes_out_of_reach_of_the_bounds_is_unknown() -> None:
-    """Beyond a boundary it might happen, so nothing is said."""
+    """It might be reachable beyond the boundary."""
     result = check(Counts3(wall=3))
     assert result["gets_to_four"].verdict.evidence is Evidence.UNKNOWN
     assert result["gets_to_three"].holds
@@ -265,7 +265,7 @@ def test_a_sometimes_out_of_reach_of_the_bounds_is_unknown() -> None:
 
 
 def test_a_sometimes_that_was_reached_has_a_witness() -> None:
-    """The shortest behaviour that leads there."""
+    """The witness is a shortest trace to such a state."""
     trace = check(Counts3())["gets_to_three"].trace
     assert trace is not None
     assert trace.kind == "witness"
@@ -276,7 +276,7 @@ def test_a_sometimes_that_was_reached_has_a_witness() -> None:
 
 
 def test_a_state_without_successors_is_a_deadlock() -> None:
-    """The trace leads there, and why lists the actions."""
+    """The trace leads to that state, and `why` lists the actions."""
     result = check(Graph(edges=((0, 1), (1, 2)), ends=frozenset({1})))["deadlock_freedom"]
     assert result.verdict.evidence is Evidence.VIOLATED
     assert result.trace is not None
@@ -285,19 +285,18 @@ def test_a_state_without_successors_is_a_deadlock() -> None:
 
 
 def test_a_final_state_is_no_deadlock() -> None:
-    """Where the protocol may end, it may."""
     assert check(Graph(edges=((0, 1), (1, 2)), ends=frozenset({2}))).holds
 
 
 def test_deadlocks_can_be_left_out() -> None:
-    """Without the check there is no such property."""
+    """The result then has no property `deadlock_freedom`."""
     result = check(Graph(edges=((0, 1),), ends=frozenset()), deadlock=False)
     assert result.holds
     assert [prop.name for prop in result.properties] == ["avoids_the_forbidden"]
 
 
 def test_a_self_loop_is_no_deadlock() -> None:
-    """A successor is a successor, even the state itself."""
+    """A state counts as its own successor."""
     assert check(Graph(edges=((0, 0),), ends=frozenset())).holds
 
 
@@ -305,7 +304,7 @@ def test_a_self_loop_is_no_deadlock() -> None:
 
 
 def test_the_search_ends_at_the_first_violation() -> None:
-    """Other properties are then unknown, not said to hold."""
+    """The other properties are then unknown."""
     graph = Graph(edges=((0, 1), (1, 2), (2, 3)), forbidden=frozenset({1}), ends=frozenset())
     result = check(graph)
     assert result["avoids_the_forbidden"].verdict.evidence is Evidence.VIOLATED
@@ -313,8 +312,8 @@ def test_the_search_ends_at_the_first_violation() -> None:
     assert result.states == Counts(distinct=2, generated=2, depth=2)
 
 
-def test_keep_going_judges_every_property() -> None:
-    """The search goes on to its end, with one trace for each violation."""
+def test_keep_going_checks_every_property() -> None:
+    """The search runs to completion, and gives one trace for each violation."""
     graph = Graph(edges=((0, 1), (1, 2), (2, 3)), forbidden=frozenset({1}), ends=frozenset())
     result = check(graph, keep_going=True)
     assert [prop.name for prop in result.violated] == ["avoids_the_forbidden", "deadlock_freedom"]
@@ -323,8 +322,8 @@ def test_keep_going_judges_every_property() -> None:
     assert result.exit_code == 1
 
 
-def test_only_selected_properties_are_judged() -> None:
-    """A violated property that was not asked for is not mentioned."""
+def test_only_selected_properties_are_checked() -> None:
+    """A violated property that was not selected is not mentioned."""
     result = check(TwoPhaseCommitUnilateralAbort(rms=2), properties=["all_commit"])
     assert [prop.name for prop in result.properties] == ["all_commit"]
     assert result.holds
@@ -368,10 +367,10 @@ class Rising(Model[Number]):
 
 
 @pytest.mark.parametrize("name", ["arrives", "stays_below"])
-def test_what_was_found_stays_when_a_budget_ends_the_rebuilding(
+def test_results_survive_an_interrupt_while_traces_are_rebuilt(
     monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
-    """A `sometimes` is reached without a witness then; a counterexample is rebuilt all the same."""
+    """A `sometimes` is then reported as reached without a witness, but a counterexample is still rebuilt."""
     monkeypatch.setattr(Meter, "CHECK_EVERY_S", 0.0)
     _goal.is_reached = False
     found = check(Rising(), engine="python", properties=[name], stopped=lambda: _goal.is_reached)

@@ -1,4 +1,4 @@
-"""Warnings are the notes that put a pass in doubt, and no others."""
+"""Warnings are exactly the notes that cast doubt on a pass."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Lamp(Model[State]):
 
 
 def test_an_action_that_is_never_taken_is_a_warning() -> None:
-    """It is told among the notes as well, where it always was."""
+    """It also remains among the notes, where earlier versions reported it."""
     found = check(Lamp())
     assert [text for text in found.warnings if "never taken: `breaks`" in text] != []
     assert set(found.warnings) <= set(found.notes)

@@ -18,17 +18,17 @@ Quorate = Callable[..., Result]
 
 @pytest.fixture
 def quorate() -> Quorate:
-    """The command with its arguments; the result has stdout, stderr and exit_code."""
+    """A function that runs the command. Its result has stdout, stderr and exit_code."""
     return lambda *arguments: CliRunner().invoke(group, [str(a) for a in arguments], prog_name="quorate")
 
 
 @pytest.fixture
 def specs() -> Path:
-    """The folder of the specs of these tests, a folder that is called `specs` on purpose."""
+    """The folder with the specs for these tests. It is deliberately named `specs`, like the library."""
     return SPECS
 
 
 @pytest.fixture
 def timeless() -> Callable[[str], str]:
-    """A report without how long it took."""
+    """A function that removes the timings from a report."""
     return lambda text: re.sub(r"\d+\.\d\d s \(", "0.00 s (", re.sub(r"(?m)^time: loading .*\n", "", text))

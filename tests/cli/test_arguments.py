@@ -1,4 +1,4 @@
-"""Values that begin with a hyphen are values, and slips in options are none."""
+"""Values may begin with a hyphen, but a mistyped option is not taken for a value."""
 
 from __future__ import annotations
 
@@ -76,18 +76,18 @@ def test_after_two_hyphens_nothing_is_an_option(given_: list[str], expected: lis
         ["--", "x", "--raw", "v"],
     ],
 )
-def test_a_slip_in_an_option_does_nothing(given_: list[str]) -> None:
-    """And no help text stands in for what was asked."""
+def test_a_mistyped_option_is_a_usage_error(given_: list[str]) -> None:
+    """The command does not print its help and succeed instead."""
     assert CliRunner().invoke(put, given_).exit_code == 2
 
 
-def test_help_is_the_first_word() -> None:
+def test_help_works_as_the_first_word() -> None:
     for word in ("-h", "--help"):
         done = CliRunner().invoke(put, [word])
         assert (done.exit_code, "is an argument unless" in " ".join(done.output.split())) == (0, True)
 
 
-def test_an_argument_that_may_be_left_out_has_no_hyphen_by_chance() -> None:
+def test_an_optional_argument_may_begin_with_a_hyphen_only_after_two_hyphens() -> None:
     for word in ("-l", "--formt=json"):
         assert CliRunner().invoke(show, [word]).exit_code == 2
         assert json.loads(CliRunner().invoke(show, ["--", word]).output) == [word, None]
@@ -112,15 +112,15 @@ LOOKALIKES = [
 ]
 
 
-def test_names_that_look_alike_are_told_apart() -> None:
-    """Also by somebody who sees composed letters, and no blanks at an end."""
+def test_names_that_look_alike_are_quoted_differently() -> None:
+    """They differ even after Unicode normalisation and stripping of whitespace."""
     seen = {unicodedata.normalize("NFC", quote_name(name)).strip() for name in LOOKALIKES}
     assert len(seen) == len(LOOKALIKES)
 
 
 @settings(derandomize=True, database=None)
 @given(some.text(max_size=10))
-def test_a_name_takes_one_line_from_which_it_can_be_read(name: str) -> None:
+def test_a_quoted_name_is_one_printable_line_that_can_be_parsed_back(name: str) -> None:
     line = quote_name(name)
     assert line.isprintable()
     assert name == (json.loads(line) if line.startswith('"') else line)

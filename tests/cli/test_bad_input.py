@@ -1,7 +1,7 @@
-"""What a user who errs is told, to the letter: one golden file for each mistake.
+"""The exact error messages for user mistakes, with one golden file for each.
 
-Each case is an edit of the counter of tests/cli/specs and a command; the golden file holds the
-command and everything that it prints.
+Each case is an edit of the counter in tests/cli/specs and a command. The golden file holds the command and its
+whole output.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 BROKEN = [
-    # name, text in the counter, text instead
+    # name, text in the counter, replacement
     ("wrong-type", "return evolve(s, count=s.count + pace.value, last=pace)", "return s.count + 1"),
     ("wrong-field-type", "last=pace)", "last=pace.name)"),
     ("unknown-field", "count=s.count + pace.value", "cuont=s.count + pace.value"),
@@ -105,7 +105,7 @@ class Other(Model[State]):
 
 @pytest.fixture
 def folder(tmp_path, monkeypatch, specs) -> Path:
-    """A folder of the user's, with the counter in it."""
+    """A user's folder that contains the counter spec."""
     monkeypatch.chdir(tmp_path)
     text = (specs / "counter.py").read_text()
     (tmp_path / "counter.py").write_text(text)
@@ -114,7 +114,7 @@ def folder(tmp_path, monkeypatch, specs) -> Path:
 
 
 def told(command: str, result, folder: Path) -> str:
-    """A command and what came of it, without the paths of this machine."""
+    """Format a command and its result, without machine-specific paths."""
     library = str(Path(__file__).parents[2])
     said = result.stderr.replace(str(folder), "FOLDER").replace(library + "/", "")
     return f"$ quorate {command}\n{said}exit {result.exit_code}\n"
@@ -149,7 +149,7 @@ def test_a_flag_is_validated_before_anything_runs(command, named, folder, quorat
     assert named in result.stderr
 
 
-def test_an_action_that_answers_differently_is_found(folder, quorate, golden):
+def test_a_nondeterministic_action_is_detected(folder, quorate, golden):
     """A variable that outlives the call makes two runs of one action differ."""
     text = (folder / "counter.py").read_text()
     text = text.replace("if s.count >= self.limit:", "if next(calls) % 2 == 1:")
@@ -159,8 +159,8 @@ def test_an_action_that_answers_differently_is_found(folder, quorate, golden):
     golden("bad_spec/nondeterministic.txt", told("check counter.py", result, folder))
 
 
-def test_a_fault_of_ours_says_so(monkeypatch, quorate, specs):
-    """An exception that nobody foresaw is ours: exit code 70, and the user is not blamed."""
+def test_an_unexpected_exception_is_an_internal_error(monkeypatch, quorate, specs):
+    """The exit code is 70, and the message does not blame the user."""
 
     def broken(*_: object) -> None:
         raise ZeroDivisionError("in an engine")

@@ -20,7 +20,7 @@ HIT, PASS, VIOLATED, REFUSED = (True, 0), (False, 0), (False, 1), (False, 2)
 
 @pytest.fixture
 def check(tmp_path, monkeypatch, quorate):
-    """Run `quorate check` in an empty project; whether the last answer came from the cache, and the exit code."""
+    """Run `quorate check` in an empty project. Return whether the last result was cached, and the exit code."""
     monkeypatch.setenv("QUORATE_CACHE", str(tmp_path / "cache"))
     monkeypatch.delenv("QUORATE_NO_CACHE", raising=False)
     monkeypatch.setattr("checker.cli.verdict_cache._own_code", list)  # hashing it would dominate these tests

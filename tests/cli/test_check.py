@@ -17,7 +17,7 @@ def test_two_phase_commit_with_five_gives_lamports_numbers(quorate):
     assert result.stderr == ""
 
 
-def test_symmetry_is_on_by_default_and_stands_for_as_many_states(quorate):
+def test_symmetry_is_on_by_default_and_represents_the_same_number_of_states(quorate):
     result = quorate("check", "two-phase-commit", "-c", "rms=5", "--format", "json")
     data = json.loads(result.stdout)
     assert data["states"] == {"distinct": 314, "generated": 2048, "depth": 17, "represented": 8832}
@@ -101,13 +101,13 @@ def test_output_goes_to_the_file_and_nothing_to_standard_output(quorate, specs, 
     assert "stays_below" in file.read_text()
 
 
-def test_a_bound_that_was_reached_is_told(quorate, specs):
+def test_a_reached_bound_is_reported(quorate, specs):
     result = quorate("check", specs / "counter.py", "-c", "jump=9", "--property", "only_grows", "--verbose")
     assert "exhaustive within bounds" in result.stdout
     assert "count: 0..5 (0 .. limit + 1)   once, first at depth 2 by jumps()" in result.stdout
 
 
-def test_an_action_never_taken_is_loud(quorate, specs):
+def test_an_action_that_is_never_taken_gets_a_warning(quorate, specs):
     assert "NEVER TAKEN" in quorate("check", specs / "counter.py", "--verbose").stdout
 
 
@@ -119,7 +119,7 @@ def test_witnesses_are_shown_on_request_only(quorate, specs):
     )
 
 
-def test_junit_passes_fails_and_never_hides_what_is_open(quorate, specs):
+def test_junit_shows_passes_failures_and_undecided_properties(quorate, specs):
     spec = specs / "counter.py"
     held = ET.fromstring(quorate("check", spec, "--format", "junit").stdout)
     assert held.attrib["failures"] == held.attrib["errors"] == "0"
@@ -164,7 +164,7 @@ def test_simulation_is_sampled_and_inconclusive(quorate, specs):
     assert result.exit_code == 3
 
 
-def test_simulation_finds_violations_and_repeats_itself(quorate, specs, timeless):
+def test_simulation_finds_violations_and_is_reproducible(quorate, specs, timeless):
     arguments = ("simulate", specs / "counter.py", "-c", "paces={SLOW,FAST}", "--seed", "5")
     first, again = quorate(*arguments), quorate(*arguments)
     assert first.exit_code == 1
@@ -181,7 +181,7 @@ def test_simulation_shows_a_behaviour(quorate, specs):
     ("there", "end"), [(True, "; the existing file is from an earlier run"), (False, "")]
 )
 def test_without_a_counterexample_an_old_trace_file_is_named(quorate, specs, tmp_path, there, end):
-    """Nothing is removed, and nobody takes the old trace for a new one."""
+    """The file is not deleted, and the message keeps the user from mistaking it for a new trace."""
     file = tmp_path / "trace.json"
     if there:
         file.write_text("old")

@@ -1,24 +1,24 @@
-"""`quorate compile`: the IR, the C, and what is said of them."""
+"""`quorate compile`: the IR, the C code and the summary."""
 
 from __future__ import annotations
 
 
 def test_the_ir_reads_like_the_spec(quorate):
-    """The action's name, its guard, its update."""
+    """It shows the action's name, guard and update."""
     text = quorate("compile", "two-phase-commit", "--show", "ir").stdout
     assert "action rm_prepares(s: State, rm: RM)" in text
     assert "s.phase with [rm := PREPARED]" in text
 
 
 def test_before_any_pass_constants_have_their_names(quorate):
-    """What the passes have put in their place."""
+    """Later passes replace the names with values."""
     spec = "two-phase-commit-decides-early"
     assert "> rms" in quorate("compile", spec, "--show", "ir", "--plain").stdout.replace("rms <", "> rms")
     assert quorate("compile", spec, "--plain").exit_code == 2
 
 
-def test_the_c_is_that_of_a_check(quorate):
-    """With symmetry unless it is switched off; names and lines are the spec's."""
+def test_the_c_code_is_what_a_check_compiles(quorate):
+    """Symmetry is on unless it is disabled, and comments refer to the spec's names and lines."""
     text = quorate("compile", "two-phase-commit", "--show", "c").stdout
     assert "#define SYMMETRY 1" in text
     assert "/* action rm_prepares(s: State, rm: RM) (two_phase_commit.py:" in text
@@ -27,14 +27,13 @@ def test_the_c_is_that_of_a_check(quorate):
 
 
 def test_the_summary_says_how_states_are_packed(quorate):
-    """Bits, words, the bounds, and the library."""
     text = quorate("compile", "paxos").stdout
     assert "Paxos: 90 bits a state, in 2 words of 64" in text
     assert "max_bal[]: -1..1" in text
 
 
-def test_what_lies_outside_the_subset_is_shown(quorate, tmp_path):
-    """Located, with what to write instead, and exit code 2."""
+def test_code_outside_the_compilable_subset_is_shown(quorate, tmp_path):
+    """The error has a location and a remedy, and the exit code is 2."""
     file = tmp_path / "loops.py"
     file.write_text(
         """from typing import Annotated

@@ -1,4 +1,4 @@
-"""Constants as text: read by their types, or refused with a place."""
+"""Constants given as text are parsed according to their types, or refused with a location."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ class Ordered(Model[object]):
 
 
 def test_a_model_may_refuse_its_constants():
-    """What the class itself raises is a mistake of the call, shown where it was raised."""
+    """An exception from the class itself is a call error, located where it was raised."""
     assert instantiate(Ordered, ["low=2"]) == Ordered(low=2)
     with pytest.raises(CallError) as caught:
         instantiate(Ordered, ["low=3"])

@@ -1,4 +1,4 @@
-"""What not everybody installs: a command that needs a missing package says which, and the others work."""
+"""Optional dependencies: a command that needs a missing package names it, and other commands still work."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ history --help"""
 
 
 def test_commands_without_their_packages(tmp_path: Path) -> None:
-    """Exit code 2 and the command that installs what is missing; what needs no extra runs."""
+    """Such a command exits with 2 and says how to install the package. Commands that need no extra still run."""
     given = f"{NEED_CLUSTER}\n{NEED_NOTHING}"
     done = subprocess.run(
         [sys.executable, "-c", HIDDEN],
@@ -77,16 +77,15 @@ def test_commands_without_their_packages(tmp_path: Path) -> None:
     assert (done.stdout.splitlines(), done.stderr) == (expected, "")
 
 
-def test_windows_is_told_plainly(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What Python has on POSIX systems only cannot be installed there."""
+def test_a_missing_posix_module_on_windows_suggests_wsl(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", "win32")
     told = explain_missing_package(ModuleNotFoundError("No module named 'fcntl'", name="fcntl"))
     assert told is not None
     assert "WSL" in told.problem.instead
 
 
-def test_a_module_of_nobody_is_a_fault_of_ours() -> None:
-    """Only what can be installed is the caller's business."""
+def test_a_missing_module_of_quorate_itself_gets_no_install_advice() -> None:
+    """Only a package that can be installed is the user's problem."""
     assert (
         explain_missing_package(ModuleNotFoundError("No module named 'checker.gone'", name="checker.gone"))
         is None

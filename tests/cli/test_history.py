@@ -1,4 +1,4 @@
-"""`quorate history check`: exit codes, forms of the report, and the picture."""
+"""`quorate history check`: exit codes, report formats and the diagram."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ FILES = Path(__file__).parents[1] / "tools" / "history" / "files"
 STALE = FILES / "stale-read.register.not-linearizable.sequential.jsonl"
 
 
-def test_exit_codes_say_what_became_of_it(quorate, tmp_path) -> None:
+def test_exit_codes(quorate, tmp_path) -> None:
     assert quorate("history", "check", STALE, "--consistency", "sequential").exit_code == 0
     assert quorate("history", "check", STALE).exit_code == 1
     assert quorate("history", "check", STALE, "--object", "lock").exit_code == 2
@@ -27,7 +27,7 @@ def test_exit_codes_say_what_became_of_it(quorate, tmp_path) -> None:
     assert quorate("history", "check", STALE, "--initial", "{").exit_code == 2
 
 
-def test_who_asks_for_a_model_that_is_not_judged_is_told_which_are(quorate) -> None:
+def test_an_unsupported_consistency_model_lists_the_supported_ones(quorate) -> None:
     skew = FILES / "write-skew.transactions.not-linearizable.not-serialisable.jsonl"
     done = quorate("history", "check", skew, "--consistency", "causal")
     assert done.exit_code == 2
@@ -38,8 +38,8 @@ def test_who_asks_for_a_model_that_is_not_judged_is_told_which_are(quorate) -> N
     )
 
 
-def test_what_ran_out_is_said_and_nothing_is_claimed(quorate, tmp_path) -> None:
-    """Values that were put in at once can come out in any order; to find the right one takes too long."""
+def test_a_timeout_is_reported_as_inconclusive(quorate, tmp_path) -> None:
+    """Concurrently enqueued values can be dequeued in any order, and finding the right one takes too long."""
     events = [{"process": p, "type": "invoke", "f": "enqueue", "value": p // 2} for p in range(40)]
     events += [{**event, "type": "ok"} for event in events]
     events += [
@@ -56,7 +56,7 @@ def test_what_ran_out_is_said_and_nothing_is_claimed(quorate, tmp_path) -> None:
     )
 
 
-def test_a_history_without_answers_says_nothing(quorate, tmp_path) -> None:
+def test_a_history_without_responses_is_inconclusive(quorate, tmp_path) -> None:
     (tmp_path / "h.jsonl").write_text('{"process": 0, "type": "invoke", "f": "write", "value": 1}\n')
     done = quorate("history", "check", tmp_path / "h.jsonl")
     assert done.exit_code == 3
@@ -72,7 +72,7 @@ def test_json_has_the_verdict_and_the_operations_that_show_it(quorate) -> None:
 
 
 @pytest.mark.parametrize("name", ["p.svg", "p.html"])
-def test_a_picture_escapes_what_a_history_says(quorate, tmp_path, name) -> None:
+def test_the_diagram_escapes_the_text_of_a_history(quorate, tmp_path, name) -> None:
     nasty = "<script>alert(1)</script>\x00&"
     events = [
         ("invoke", "write", nasty),
@@ -91,7 +91,7 @@ def test_a_picture_escapes_what_a_history_says(quorate, tmp_path, name) -> None:
 
 
 def test_ten_thousand_operations_on_ten_keys_take_few_steps(quorate, tmp_path, monkeypatch) -> None:
-    """However long a step takes."""
+    """The test counts search steps, so that it does not depend on the speed of the machine."""
     steps = []
     monkeypatch.setattr(Meter, "check_limits", lambda meter: steps.append(meter._steps))
     for stale in (False, True):
@@ -107,5 +107,5 @@ def test_help_shows_how_to_write_a_history(quorate) -> None:
 
 
 def test_every_object_can_be_named() -> None:
-    """The command has a list of its own, so that its help does not wait for the judge."""
+    """The command has its own list of objects, so that `--help` need not import the history checker."""
     assert [*catalogue.OBJECTS] == OBJECTS

@@ -1,10 +1,10 @@
-"""The options for large models say what they leave out, and what a search that is resumed cannot change."""
+"""The options for large models report what they skip, and which of them cannot change on resuming."""
 
 from __future__ import annotations
 
 
 def test_a_brief_report_says_what_compact_leaves_out(quorate) -> None:
-    """Otherwise a model that violates a temporal property would pass without a word."""
+    """Otherwise a model that violates a temporal property would pass silently."""
     found = quorate("check", "two-phase-commit", "--compact", "64", "--brief")
     assert (found.exit_code, "note: liveness was not checked (`termination`" in found.stdout) == (
         0,

@@ -1,4 +1,4 @@
-"""Lemmas on the command line: apart from the properties, and judged only where they are asked for."""
+"""Lemmas on the command line: listed separately from properties, and checked only on request."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def test_text_and_junit_name_lemmas_as_such(quorate, specs):
     assert [str(name).partition(" ")[0] for name in failed] == ["stays_below_six"]
 
 
-def test_simulate_judges_lemmas_where_asked(quorate, specs):
+def test_simulate_checks_lemmas_on_request(quorate, specs):
     given = ["simulate", specs / "lemmas.py", "--behaviours", "3", "--depth", "9", "--format", "json"]
     assert "is_even" not in kinds(quorate(*given).stdout)
     result = quorate(*given, "--lemmas")

@@ -83,7 +83,7 @@ def test_a_changed_file_is_read_again(specs, tmp_path):
     assert not (tmp_path / "__pycache__").exists()
 
 
-def test_a_mistake_that_our_decorators_find_is_told_as_it_is(specs, tmp_path):
+def test_an_error_from_a_quorate_decorator_is_reported_unchanged(specs, tmp_path):
     file = tmp_path / "wrong.py"
     file.write_text("from checker.lang.errors import SpecError\nraise SpecError('a/b', 'said so')\n")
     with pytest.raises(SpecError, match="said so"):

@@ -1,4 +1,4 @@
-"""`quorate list`: everything, or what some words fit; variants of variants too."""
+"""`quorate list` shows all specs, or those that match some words, including variants of variants."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from checker.library.search import description, matches
 
 
 def words(output: str) -> str:
-    """A report without its line breaks."""
+    """Return a report without line breaks."""
     return " ".join(output.split())
 
 
 def test_every_spec_of_the_library_is_listed(quorate: Any) -> None:
-    """Also the variants of variants. A family is shown as in the whole list."""
+    """Variants of variants are listed too. A single family looks the same as in the full list."""
     everything, locks = quorate("list", "--verbose").stdout, quorate("list", "locks").stdout
     text = words(everything)
     missing = [entry.id for entry in library()[0] if entry.variant_of and f" {entry.id}: " not in text]
@@ -53,8 +53,8 @@ def test_the_overview_describes_each_protocol_in_full(quorate: Any) -> None:
     assert max(map(len, lines)) <= 100
 
 
-def test_a_word_finds_variants_and_says_whose_they_are(quorate: Any) -> None:
-    """All sketches, and nothing else; what they are variants of is named, without its properties."""
+def test_a_word_finds_variants_and_names_their_originals(quorate: Any) -> None:
+    """Exactly the sketches are listed. Their originals are named, but without their properties."""
     result = quorate("list", "sketch")
     text = words(result.stdout)
     sketches = {entry.id for entry in library()[0] if "sketch" in entry.id}
@@ -66,14 +66,14 @@ def test_a_word_finds_variants_and_says_whose_they_are(quorate: Any) -> None:
 
 @pytest.mark.parametrize("arguments", [("FAULT_tolerance",), ("fault", "tolerance"), ("fault-tolerance",)])
 def test_a_family_may_be_written_in_several_ways(quorate: Any, arguments: tuple[str, ...]) -> None:
-    """As one word or two, and in any case."""
+    """It may be one word or two, in upper or lower case."""
     assert re.findall("^family .*", quorate("list", *arguments).stdout, re.MULTILINE) == [
         "family fault tolerance"
     ]
 
 
 def test_several_words_narrow_the_list(quorate: Any) -> None:
-    """In any order, and the plural finds the singular."""
+    """Their order does not matter, and a plural matches the singular."""
     text = words(quorate("list", "sketches", "locks").stdout)
     assert " optimistic-lock-sketch: " in text
     assert " two-phase-locking-sketch: " in text
@@ -81,14 +81,14 @@ def test_several_words_narrow_the_list(quorate: Any) -> None:
     assert text == words(quorate("list", "locks", "sketch").stdout)
 
 
-def test_a_description_is_searched_by_the_beginnings_of_its_words(quorate: Any) -> None:
-    """`fencing` is in a description; `lock` does not find what blocks."""
+def test_a_description_is_searched_by_word_prefixes(quorate: Any) -> None:
+    """`fencing` matches a description, but `lock` does not match `blocks`."""
     assert "pessimistic-lock\n" in quorate("list", "fencing").stdout
     assert "paxos-commit" not in quorate("list", "lock").stdout
 
 
-def test_words_without_letters_leave_nothing_out(quorate: Any) -> None:
-    """As from a variable of the shell that is empty."""
+def test_an_empty_word_filters_nothing(quorate: Any) -> None:
+    """An empty shell variable produces such a word."""
     assert quorate("list", "").stdout == quorate("list").stdout
 
 
@@ -102,8 +102,8 @@ def test_words_without_letters_leave_nothing_out(quorate: Any) -> None:
         (["locks", "raft"], "together they match none."),
     ],
 )
-def test_nothing_found_is_an_error_that_suggests(quorate: Any, arguments: list[str], said: str) -> None:
-    """Nothing on standard output, and the exit code of a wrong call."""
+def test_no_match_is_an_error_with_a_suggestion(quorate: Any, arguments: list[str], said: str) -> None:
+    """Standard output stays empty, and the exit code is 2."""
     result = quorate("list", *arguments)
     assert result.stderr.startswith(
         f"error[call/nothing-fits]: no spec in the library matches `{' '.join(arguments)}`\n"
@@ -113,7 +113,6 @@ def test_nothing_found_is_an_error_that_suggests(quorate: Any, arguments: list[s
 
 
 def test_every_suggestion_finds_something(quorate: Any) -> None:
-    """What is suggested is tried before."""
     said = words(quorate("list", "raft", "sketh").stderr)
     (suggested,) = re.findall("`quorate list ([^`]+)`", said)
     assert quorate("list", *suggested.split()).exit_code == 0
@@ -161,7 +160,7 @@ class Beacon(Torch):
 
 
 def test_variants_are_found_at_any_distance() -> None:
-    """Whether a class says whose variant it is, or derives from it, or both in turn."""
+    """A variant may declare its original or inherit from it, and a chain may mix both."""
     entries = [
         Entry(cls.__name__.lower(), cls, "lights", original_of(cls)) for cls in (Lamp, Candle, Torch, Beacon)
     ]

@@ -19,8 +19,8 @@ TURNS = f"{Path(__file__).parents[1] / 'tools' / 'diff' / 'turns.py'}:Turns"
 Quorate = Callable[..., Any]
 
 
-def test_what_survives_has_an_exit_code_of_its_own(quorate: Quorate, tmp_path: Path) -> None:
-    """Until a baseline explains it."""
+def test_unexplained_survivors_exit_with_3(quorate: Quorate, tmp_path: Path) -> None:
+    """The command passes once a baseline explains them."""
     done = quorate("mutate", TURNS, "--jobs", 1, "--format", "json")
     found = json.loads(done.stdout)
     assert done.exit_code == found["exit_code"] == 3
@@ -50,15 +50,15 @@ def test_what_survives_has_an_exit_code_of_its_own(quorate: Quorate, tmp_path: P
         (["no-such-spec"], "no-such-spec"),
     ],
 )
-def test_a_wrong_call_ends_with_2(quorate: Quorate, arguments: list[str], said: str) -> None:
-    """A model that is violated as it is too: nothing could be said of its mutants."""
+def test_an_invalid_call_exits_with_2(quorate: Quorate, arguments: list[str], said: str) -> None:
+    """So does a model that already violates a property, because its mutants would show nothing."""
     done = quorate("mutate", *arguments)
     assert done.exit_code == 2
     assert said in done.stderr
 
 
 def test_parts_of_properties_that_never_matter(quorate: Quorate) -> None:
-    """With one ballot there is nothing that votes in different ballots could show."""
+    """With a single ballot, the comparison of two votes' ballots never matters."""
     done = quorate("mutate", "voting", "--weaker", "-c", "max_ballot=0", "--format", "json")
     idle = {(one["method"], one["text"]) for one in json.loads(done.stdout)["mutants"] if one["survives"]}
     assert ("Voting.one_value_per_ballot", "x.bal == y.bal") in idle
@@ -73,8 +73,8 @@ NOTICED = MutantResult(
 )
 
 
-def test_the_report_ends_with_what_survives() -> None:
-    """And says what was not tried."""
+def test_the_report_ends_with_the_survivors() -> None:
+    """It also counts the mutants that were not tried."""
     found = Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 3, stopped="interrupted", seconds=2.2)
     assert render(found) == re.sub(
         r"  2 s\n\nkilled.*?never_two", "", render(found, verbose=True), flags=re.S
@@ -94,7 +94,7 @@ def test_the_report_ends_with_what_survives() -> None:
 
 
 def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> None:
-    """Or a reader takes a layer for tested because the protocol below is."""
+    """Otherwise a reader might assume that inherited methods were mutated too."""
     elsewhere = (InheritedCoverage("raft", 24), InheritedCoverage("raft-reads", 3))
     found = Mutation("layer", "steps", ((("nodes", 2),), (("nodes", 3),)), (NOTICED,), 1, elsewhere=elsewhere)
     assert render(found).partition("\nPASS")[0] == (
@@ -107,8 +107,8 @@ def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> 
     )
 
 
-def test_findings_have_a_place_and_a_sentence() -> None:
-    """For reports that point at source lines."""
+def test_findings_have_a_location_and_a_message() -> None:
+    """Report formats that annotate source lines need both."""
     (found,) = MutationReport(Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 2)).findings
     assert (found.level, found.file, found.line) == ("warning", "specs/consensus/raft/raft.py", 3)
     assert found.message == "no property fails when `a > b` is always false (Turns.enter)"
@@ -168,7 +168,7 @@ class Counter(Model[State]):
 
 
 def test_functions_without_mutants_are_reported(quorate: Quorate, tmp_path: Path) -> None:
-    """Or a spec whose logic is in helpers would pass with next to nothing tested."""
+    """Otherwise a spec whose logic is in helpers would pass with almost nothing tested."""
     (file := tmp_path / "helpers.py").write_text(HELPERS)
     done = quorate("mutate", file, "--jobs", 1, "--report", f"json={tmp_path / 'report.json'}")
     unmutated = json.loads((tmp_path / "report.json").read_text())["unmutated"]

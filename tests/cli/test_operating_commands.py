@@ -1,4 +1,4 @@
-"""What the commands for running nodes say when they do not come to their end."""
+"""The messages of the cluster commands when they cannot finish."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from impl.cluster.status import majority_warning
 from impl.services.store.client import StoreClient
 
 
-def test_ctrl_c_names_no_line_of_quorate(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It may come after the request was sent."""
+def test_ctrl_c_prints_no_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The request may already have been sent, so the message says that its outcome is unknown."""
 
     def pressed(folder: Path) -> Any:
         raise KeyboardInterrupt
@@ -34,7 +34,7 @@ def test_ctrl_c_names_no_line_of_quorate(monkeypatch: pytest.MonkeyPatch) -> Non
 def test_a_change_without_a_majority_names_both_ways_out(
     begun: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The nodes may come back, or not.  The error begins a line of its own, and leaves none empty."""
+    """The nodes may or may not come back. The error starts on a new line, without leaving an empty one."""
     make(tmp_path / "cluster", ("n1", "n2", "n3"), "store")
 
     def remove(folder: Path, name: str, say: Any) -> None:
@@ -51,8 +51,8 @@ def test_a_change_without_a_majority_names_both_ways_out(
     assert "quorate cluster export --from-folder" in done.stderr
 
 
-def test_a_stopped_cluster_is_told_in_words(tmp_path: Path) -> None:
-    """Not with the number of an error of the system."""
+def test_a_stopped_cluster_is_reported_in_plain_words(tmp_path: Path) -> None:
+    """The message has no errno."""
     make(tmp_path / "cluster", ("n1", "n2", "n3"), "store")
     with StoreClient(tmp_path / "cluster", 1) as store, pytest.raises(Unanswered) as found:
         store.get("a")
@@ -75,10 +75,10 @@ def test_the_status_says_that_there_is_no_majority(silent: int, said: list[str])
 
 
 @pytest.mark.parametrize("command", ["leader", "add n4", "remove n1"])
-def test_a_command_says_soon_that_no_node_runs(
+def test_a_command_fails_quickly_if_no_node_is_running(
     command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Also if somebody would wait for an answer for ever."""
+    """It does so even if the client's timeout is practically infinite."""
     make(tmp_path / "cluster", ("n1", "n2", "n3"), "store")
     monkeypatch.setattr("impl.cluster.client.Client.__init__.__defaults__", (10**9, None))
     monkeypatch.setattr("impl.cluster.status.leader_in_time.__defaults__", (10**9,))

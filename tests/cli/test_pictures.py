@@ -1,4 +1,4 @@
-"""Runs as pictures, from each command that has one."""
+"""Traces as diagrams, from every command that produces a trace."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_the_first_random_behaviour_is_drawn(quorate: Quorate, form: str, tmp_pa
 
 
 def test_a_saved_run_is_shown_and_drawn(quorate: Quorate, tmp_path: Path) -> None:
-    """The run has actions alone, and is short."""
+    """The saved run is short, and lists only actions."""
     run, drawing = tmp_path / "bad.run.json", tmp_path / "bad.svg"
     assert quorate("check", *BROKEN, "--trace", run).exit_code == 1
     assert ["state" in step for step in json.loads(run.read_text())["steps"]] == [True] + [False] * 7

@@ -62,7 +62,7 @@ def test_list_and_show(specs):
     assert "limit = 4" in run("show", specs / "counter.py").stdout
 
 
-def test_a_poor_encoding_loses_arrows_and_nothing_else(specs):
+def test_a_limited_encoding_loses_only_the_arrows(specs):
     done = run(
         "check",
         specs / "ping_pong.py",
@@ -81,7 +81,7 @@ ENDLESS = ("check", "two-phase-commit", "-c", "rms=9", "--format", "json")
 
 
 def test_ctrl_c_ends_with_the_partial_result():
-    """Pressed once the search shows progress, which it does on a terminal."""
+    """The test presses Ctrl-C once the terminal shows progress."""
     main, other = pty.openpty()
     with subprocess.Popen(
         [*QUORATE, *ENDLESS],
@@ -106,7 +106,7 @@ def test_ctrl_c_ends_with_the_partial_result():
 
 
 def on_a_terminal(*arguments, until=None, **environment):
-    """What a command writes when standard output and error are a terminal; after the text `until`, Ctrl-C is pressed."""
+    """Run a command on a pseudo-terminal and return its output. Press Ctrl-C once the text `until` appears."""
     main, other = pty.openpty()
     with subprocess.Popen(
         [*QUORATE, *map(str, arguments)],
@@ -158,7 +158,7 @@ def test_the_list_fits_a_narrow_terminal():
 
 
 def test_ctrl_c_while_the_command_is_imported() -> None:
-    """Somebody is quicker than Python: that is a line and the exit code of a run that found nothing, no traceback."""
+    """An early Ctrl-C gives one line and the exit code of an inconclusive run, not a traceback."""
     code = (
         "import sys\n"
         "class Quick:\n"

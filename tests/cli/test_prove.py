@@ -44,29 +44,29 @@ def test_help_names_every_option(quorate):
         (["-c", "rmss=3"], "Did you mean `rms`?"),
     ],
 )
-def test_a_call_that_is_wrong_ends_with_2(quorate, options, said):
+def test_an_invalid_call_exits_with_2(quorate, options, said):
     result = quorate("prove", "two-phase-commit", *options)
     assert result.exit_code == 2
     assert said in result.stderr
     assert result.stdout == ""
 
 
-def test_a_folder_that_holds_something_is_not_emitted_into(quorate, tmp_path):
-    """The conditions of two proofs side by side would be taken for those of one."""
+def test_emit_refuses_a_folder_that_is_not_empty(quorate, tmp_path):
+    """The conditions of two proofs in one folder would be mistaken for those of one proof."""
     (tmp_path / "01-other.smt2").write_text("")
     result = quorate("prove", "consensus", "--emit", tmp_path)
     assert result.exit_code == 2
     assert "call/not-empty" in result.stderr
 
 
-def test_a_file_is_no_folder_to_emit_into(quorate, tmp_path):
+def test_emit_refuses_a_file(quorate, tmp_path):
     (tmp_path / "file").write_text("")
     result = quorate("prove", "two-phase-commit", "--emit", tmp_path / "file")
     assert result.exit_code == 2
     assert "is a file" in result.stderr
 
 
-def test_solvers_that_disagree_are_a_fault_of_ours_and_give_no_report(quorate, monkeypatch):
+def test_disagreeing_solvers_are_an_internal_error_and_give_no_report(quorate, monkeypatch):
     def disagree(*_, **__):
         raise InternalError("z3 says unsat and cvc5 says sat of consistency, rm_prepares")
 
@@ -119,7 +119,7 @@ STEPS, FAIRNESS = "as_transaction_commit.steps", "as_transaction_commit.fairness
 
 @proves
 def test_a_refinement_is_proved_but_for_the_fairness_of_its_abstract_model(quorate):
-    """Text, JSON and JUnit say the same: the steps are proved, and the whole is inconclusive."""
+    """Text, JSON and JUnit agree: the steps are proved, and the overall result is inconclusive."""
     asked = ("prove", "two-phase-commit", "-c", "rms=2", "--property", "as_transaction_commit")
     text, data, suite = (quorate(*asked, "--format", form) for form in ("text", "json", "junit"))
     assert [each.exit_code for each in (text, data, suite)] == [3, 3, 3]
@@ -169,7 +169,7 @@ def test_a_tiny_timeout_proves_nothing_and_says_why(quorate, method):
     assert "proved for this size" not in result.stdout
 
 
-def test_tiny_queries_leave_open_what_they_do_not_answer(quorate):
+def test_a_tiny_query_timeout_is_inconclusive(quorate):
     result = quorate(
         "prove", "paxos", "--method", "bmc", "--depth", "12", "--query-timeout", "0.000001", "--no-deadlock"
     )
@@ -177,7 +177,7 @@ def test_tiny_queries_leave_open_what_they_do_not_answer(quorate):
     assert "timeout" in result.stdout
 
 
-def test_what_lies_outside_the_subset_is_located(quorate, tmp_path):
+def test_code_outside_the_compilable_subset_is_located(quorate, tmp_path):
     spec = tmp_path / "loops.py"
     spec.write_text(LOOPS)
     result = quorate("prove", spec)
@@ -186,7 +186,7 @@ def test_what_lies_outside_the_subset_is_located(quorate, tmp_path):
     assert "error[subset/" in result.stderr
 
 
-def test_choices_that_are_too_many_to_be_tried_leave_a_deadlock_open(quorate, tmp_path):
+def test_too_many_choices_leave_deadlock_freedom_undecided(quorate, tmp_path):
     spec = tmp_path / "wide.py"
     spec.write_text(WIDE)
     result = quorate("prove", spec, "--method", "bmc", "--depth", "2")

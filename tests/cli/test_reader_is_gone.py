@@ -1,4 +1,4 @@
-"""A reader that stops reading, as `head` does, is no violation."""
+"""A closed pipe, as with `| head`, is not reported as a violation."""
 
 import os
 import subprocess
@@ -8,8 +8,8 @@ import pytest
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="pipes end in another way there")
-def test_a_report_that_nobody_reads_ends_quietly() -> None:
-    """The exit code is that of other programs in such a pipe, and none that speaks of a spec."""
+def test_a_broken_pipe_ends_the_command_quietly() -> None:
+    """The exit code is the usual one for a broken pipe, and cannot be mistaken for a verdict."""
     reader, writer = os.pipe()
     os.close(reader)
     try:

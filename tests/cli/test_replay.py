@@ -1,4 +1,4 @@
-"""`quorate replay`: a recorded trace is a behaviour, or diverges at a step for a reason."""
+"""`quorate replay` confirms that a recorded trace is a behaviour, or says where and why it diverges."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 
 @pytest.fixture
 def recorded(quorate, specs, tmp_path):
-    """The trace file of a counterexample of three steps."""
+    """A trace file with a counterexample of three steps."""
     file = tmp_path / "trace.json"
     quorate("check", specs / "counter.py", "-c", "paces={SLOW,FAST}", "--trace", file)
     return file
@@ -51,8 +51,7 @@ def test_every_broken_variant_replays_its_own_counterexample(quorate, spec, tmp_
     assert result.exit_code == 0
 
 
-def test_a_step_that_refines_nothing_still_does_and_refines_in_the_right_protocol(quorate, tmp_path):
-    """The trace of a refinement is judged by its last step."""
+def test_the_trace_of_a_refinement_is_checked_by_its_last_step(quorate, tmp_path):
     file = tmp_path / "trace.json"
     spec = "two-phase-commit-unilateral-abort"
     assert quorate("check", spec, "--property", "as_transaction_commit", "--trace", file).exit_code == 1
@@ -64,14 +63,14 @@ def test_a_step_that_refines_nothing_still_does_and_refines_in_the_right_protoco
     assert told.format("true", "initial state") in quorate("replay", spec, file).stdout
 
 
-def test_a_deadlock_is_still_one(quorate, specs, tmp_path):
+def test_a_replayed_deadlock_is_still_a_deadlock(quorate, specs, tmp_path):
     file = tmp_path / "trace.json"
     quorate("check", specs / "counter.py", "-c", "paces={}", "--trace", file)
     assert "the last state is a deadlock" in quorate("replay", specs / "counter.py", file).stdout
 
 
 def test_the_counterexample_of_a_variant_diverges_on_the_right_protocol(quorate, tmp_path, golden):
-    """What it could not do, the guard that said no, and what there was instead."""
+    """The report shows the impossible step, the guard that failed, and the steps that were available."""
     file = tmp_path / "trace.json"
     quorate("check", "two-phase-commit-unilateral-abort", "--trace", file)
     result = quorate("replay", "two-phase-commit", file)
@@ -97,7 +96,7 @@ def test_a_changed_trace_diverges_where_it_was_changed(quorate, specs, recorded,
     golden(f"replay/changed-{name}.txt", result.stdout)
 
 
-def test_constants_of_the_call_go_before_those_of_the_file(quorate, specs, recorded):
+def test_constants_on_the_command_line_override_those_of_the_file(quorate, specs, recorded):
     result = quorate("replay", specs / "counter.py", recorded, "-c", "limit=9")
     assert "`stays_below` is true in the last state" in result.stdout
     assert result.exit_code == 0
@@ -141,7 +140,7 @@ BAD_FILES = {
 
 
 @pytest.mark.parametrize("what", BAD_FILES)
-def test_a_file_that_holds_no_fitting_trace_is_a_mistake_in_the_call(quorate, specs, tmp_path, what):
+def test_a_file_without_a_suitable_trace_is_a_call_error(quorate, specs, tmp_path, what):
     text, code = BAD_FILES[what]
     file = tmp_path / "bad.json"
     file.write_text(text)
@@ -160,7 +159,7 @@ def test_an_unknown_property_names_the_nearest(quorate, specs, tmp_path):
 
 
 def test_a_trace_file_of_another_property_says_so(quorate, specs, recorded):
-    """The property that was asked for is not silently exchanged for the one of the file."""
+    """The requested property is not silently replaced with the one in the file."""
     result = quorate("replay", specs / "counter.py", recorded, "--property", "reaches_limit")
     assert "error[replay/no-such-property]: the trace is of `stays_below`, not of" in result.stderr
     assert result.stdout == ""
@@ -170,14 +169,13 @@ def test_a_trace_file_of_another_property_says_so(quorate, specs, recorded):
 
 
 def test_an_unknown_schema_is_named_with_those_that_are_known(quorate, specs, recorded):
-    """A file of another version is not read as if it were of this one."""
+    """A file with another schema version is not read as if it had the current one."""
     edit(recorded, lambda data: data.update(schema="quorate.trace/2"))
     said = quorate("replay", specs / "counter.py", recorded).stderr
     assert 'its schema is "quorate.trace/2", and this version reads quorate.trace/1' in said
 
 
 def test_simulate_refuses_contradicting_options(quorate, specs):
-    """As `check` does."""
     options = ("--property", "deadlock_freedom", "--no-deadlock")
     result = quorate("simulate", specs / "counter.py", *options)
     assert result.stderr.startswith("error[call/contradiction]")

@@ -1,4 +1,4 @@
-"""`quorate replay` of lassos: the loop is followed, must close, and is judged as a whole."""
+"""`quorate replay` of lassos: the loop must replay and close, and the property is evaluated on the whole behaviour."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def lock(specs):
 
 @pytest.fixture
 def recorded(quorate, lock, tmp_path):
-    """The trace file of a lasso: one client takes the lock again and again, the other waits."""
+    """A trace file with a lasso in which one client keeps taking the lock while the other waits."""
     file = tmp_path / "lasso.json"
     assert quorate("check", lock, "--property", "served", "--trace", file).exit_code == 1
     return file
@@ -25,7 +25,7 @@ def data_of(file):
 
 
 def edited(file, change):
-    """A JSON file, changed in place."""
+    """Change a JSON file in place and return its path."""
     data = data_of(file)
     change(data)
     file.write_text(json.dumps(data))
@@ -47,8 +47,8 @@ def test_the_loop_that_is_shown_has_the_recorded_steps(quorate, lock, recorded):
     assert shown == actions
 
 
-def test_a_lasso_that_is_no_longer_fair_says_what_it_breaks(quorate, specs, recorded):
-    """With strong fairness, the lasso is still a behaviour, and refutes nothing."""
+def test_a_lasso_that_is_no_longer_fair_names_the_broken_assumption(quorate, specs, recorded):
+    """Under strong fairness the lasso is still a behaviour, but not a counterexample."""
     result = quorate("replay", f"{specs / 'lock.py'}:PatientLock", recorded)
     assert (
         "`served` is false of this behaviour, but the behaviour is unfair, so it is not a counterexample"
@@ -59,7 +59,7 @@ def test_a_lasso_that_is_no_longer_fair_says_what_it_breaks(quorate, specs, reco
 
 
 def test_a_lasso_that_no_longer_refutes_its_property_says_so(quorate, lock, recorded):
-    """A behaviour in which nobody ever asks: nobody waits in vain."""
+    """No client ever requests the lock, so none starves."""
     edited(recorded, lambda data: data.update(steps=data["steps"][:1], loop=0))
     assert quorate("replay", lock, recorded).stdout == (
         "it stays in state 0 forever\n"
@@ -68,7 +68,7 @@ def test_a_lasso_that_no_longer_refutes_its_property_says_so(quorate, lock, reco
     )
 
 
-def test_a_lasso_that_stops_where_fairness_asks_for_more_is_not_fair(quorate, lock, recorded):
+def test_stuttering_while_a_fair_action_is_enabled_is_unfair(quorate, lock, recorded):
     edited(recorded, lambda data: data.update(steps=data["steps"][:2], loop=1))
     result = quorate("replay", lock, recorded)
     assert "it stays in state 1 forever" in result.stdout
@@ -82,7 +82,7 @@ def test_a_loop_that_does_not_close_is_reported_with_what_differs(quorate, lock,
     golden("replay/open-loop.txt", result.stdout)
 
 
-def test_a_loop_whose_step_is_not_of_the_spec_diverges_there(quorate, lock, recorded):
+def test_a_loop_diverges_at_a_step_that_the_spec_does_not_allow(quorate, lock, recorded):
     edited(recorded, lambda data: data["steps"][-1].update(action="release", arguments={"c": "c1"}))
     result = quorate("replay", lock, recorded)
     last = len(data_of(recorded)["steps"]) - 1
@@ -91,15 +91,15 @@ def test_a_loop_whose_step_is_not_of_the_spec_diverges_there(quorate, lock, reco
 
 
 @pytest.mark.parametrize("loop", [-1, 99, "3", True, 1.5, []])
-def test_a_loop_that_begins_nowhere_is_a_mistake_in_the_call(quorate, lock, recorded, loop):
+def test_an_invalid_loop_index_is_a_call_error(quorate, lock, recorded, loop):
     result = quorate("replay", lock, edited(recorded, lambda data: data.update(loop=loop)))
     assert result.stderr.startswith("error[replay/no-trace]")
     assert f"its loop begins at {json.dumps(loop)}" in result.stderr
     assert (result.exit_code, result.stdout) == (2, "")
 
 
-def test_a_step_that_changes_nothing_is_no_step_of_a_lasso(quorate, tmp_path):
-    """A loop of one step that leaves the state as it is would be no behaviour that goes on."""
+def test_a_lasso_cannot_contain_a_stuttering_step(quorate, tmp_path):
+    """A loop whose only step leaves the state unchanged is the same as stopping."""
     spec = tmp_path / "idle.py"
     spec.write_text(IDLE)
     step = {"arguments": {}, "state": {"on": False}}
@@ -140,7 +140,7 @@ class Idle(Model[State]):
 
 
 def test_a_result_keeps_its_lasso(quorate, lock, tmp_path):
-    """A whole result is replayed like a trace file."""
+    """A JSON result can be replayed like a trace file."""
     file = tmp_path / "result.json"
     quorate("check", lock, "--format", "json", "--output", file)
     assert "repeats forever" in quorate("replay", lock, file, "--property", "served").stdout
@@ -150,7 +150,7 @@ def test_a_result_keeps_its_lasso(quorate, lock, tmp_path):
 
 
 def replayed(quorate, specs, tmp_path, recorded_by, model, change=None):
-    """What a replay under one model says of the lasso that refutes the refinement of another."""
+    """Record a lasso that refutes the refinement of `recorded_by`, and replay it under `model`."""
     file = tmp_path / "light.json"
     spec = specs / "light.py"
     asked = ("--property", "as_light", "--no-deadlock", "--trace", file)
@@ -161,8 +161,10 @@ def replayed(quorate, specs, tmp_path, recorded_by, model, change=None):
 
 
 @pytest.mark.parametrize("model", ["Battery", "IdleBattery"])
-def test_a_lasso_that_breaks_abstract_fairness_is_false_and_fair(quorate, specs, tmp_path, model, golden):
-    """It goes round, or stops at once; all of its steps are steps of the abstract model."""
+def test_a_fair_lasso_that_breaks_abstract_fairness_refutes_the_refinement(
+    quorate, specs, tmp_path, model, golden
+):
+    """The lasso loops or stutters immediately. All its steps are steps of the abstract model."""
     result = replayed(quorate, specs, tmp_path, model, model)
     assert result.exit_code == 0
     assert "is true" not in result.stdout
@@ -170,7 +172,7 @@ def test_a_lasso_that_breaks_abstract_fairness_is_false_and_fair(quorate, specs,
 
 
 def test_a_lasso_that_the_model_forbids_does_not_refute_its_refinement(quorate, specs, tmp_path):
-    """What stops at once is not fair to a battery that is charged."""
+    """Stuttering immediately is unfair to the action `charges`."""
     result = replayed(quorate, specs, tmp_path, "IdleBattery", "Battery")
     assert (
         "`as_light` is false of this behaviour, but the behaviour is unfair, so it is not a counterexample"
@@ -179,8 +181,8 @@ def test_a_lasso_that_the_model_forbids_does_not_refute_its_refinement(quorate, 
     assert "it breaks weak fairness of charges" in result.stdout
 
 
-def test_a_lasso_that_keeps_abstract_fairness_is_true(quorate, specs, tmp_path):
-    """A lamp that is lit and stays so."""
+def test_a_lasso_that_keeps_abstract_fairness_satisfies_the_refinement(quorate, specs, tmp_path):
+    """The lamp is lit and stays lit."""
 
     def lit(data):
         states = [(False, 0), (False, 1), (False, 2), (True, 0), (True, 1), (True, 2)]
@@ -195,7 +197,7 @@ def test_a_lasso_that_keeps_abstract_fairness_is_true(quorate, specs, tmp_path):
     assert result.stdout.splitlines()[-2] == "`as_light` is true of this behaviour"
 
 
-def test_of_the_steps_alone_a_lasso_is_no_counterexample(quorate, specs, tmp_path):
+def test_a_fairness_lasso_does_not_refute_the_steps_of_a_refinement(quorate, specs, tmp_path):
     result = replayed(
         quorate, specs, tmp_path, "Battery", "Battery", lambda data: data.update(property="as_light.steps")
     )
@@ -209,10 +211,10 @@ def test_of_the_steps_alone_a_lasso_is_no_counterexample(quorate, specs, tmp_pat
         ("BlinkingBattery", "`as_light` is false for step 1"),
     ],
 )
-def test_a_lasso_whose_steps_are_none_of_the_abstract_model_is_false_there(
+def test_a_lasso_is_refuted_at_the_first_step_that_the_abstract_model_lacks(
     quorate, specs, tmp_path, model, told
 ):
-    """Before anything is said of fairness, and not of the last step alone."""
+    """All steps are checked, not only the last one, and they are checked before fairness."""
     on = model == "FlashingBattery"
 
     def charged(data):

@@ -1,4 +1,4 @@
-"""Traces in the forms that people have them in: saved again by an editor, compressed, in ITF of ours and of others."""
+"""Replaying traces that were reformatted, compressed, or written as ITF by Quorate or by other tools."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ SPEC = "two-phase-commit-unilateral-abort"
 
 @pytest.fixture(scope="module")
 def traces(tmp_path_factory):
-    """The same counterexample as a trace file, as a whole result, and in ITF, of a model with constants of its own."""
+    """One counterexample, with non-default constants, as a trace file, a JSON result and ITF."""
     from click.testing import CliRunner
 
     from checker.cli.app import group
@@ -34,7 +34,7 @@ def traces(tmp_path_factory):
 
 
 def turned(data):
-    """The same data with the keys of each object in another order, and integers as some tools write them."""
+    """Return the same data with keys in reverse order and integers as floats, as some tools write them."""
     if isinstance(data, dict):
         return {name: turned(data[name]) for name in reversed(data)}
     if isinstance(data, list):
@@ -53,7 +53,7 @@ SAVED = {
 
 @pytest.mark.parametrize("form", SAVED)
 @pytest.mark.parametrize("name", ["trace.json", "result.json", "trace.itf.json"])
-def test_a_trace_that_was_saved_again_is_still_followed(quorate, traces, tmp_path, name, form):
+def test_a_reformatted_trace_still_replays(quorate, traces, tmp_path, name, form):
     file = tmp_path / name
     file.write_bytes(SAVED[form](traces[name]))
     found = quorate("replay", SPEC, file)
@@ -61,7 +61,7 @@ def test_a_trace_that_was_saved_again_is_still_followed(quorate, traces, tmp_pat
 
 
 def before(data):
-    """A trace in ITF as version 0.1.0 wrote it: arguments as an object, no constants, None by that name."""
+    """Convert ITF to the form of version 0.1.0: arguments as an object, no constants, and the tag `None`."""
     for state in data["states"]:
         if "arguments" in state["#meta"]:
             state["#meta"]["arguments"] = json.loads(state["#meta"]["arguments"])
@@ -74,7 +74,7 @@ def before(data):
 
 
 def foreign(data):
-    """The same behaviour as Quint writes it: numbers as text, options by the names that Quint has, and no actions."""
+    """Convert ITF to the form that Quint writes, with Quint's names for options and without actions."""
     for state in data["states"]:
         state["#meta"] = {"index": state["#meta"]["index"]}
         state["mbt::actionTaken"] = "step"
@@ -86,7 +86,7 @@ def foreign(data):
 
 
 @pytest.mark.parametrize(("change", "concluded"), [(before, True), (foreign, False)])
-def test_itf_of_before_and_of_others_is_followed(quorate, traces, tmp_path, change, concluded):
+def test_itf_from_older_versions_and_other_tools_replays(quorate, traces, tmp_path, change, concluded):
     file = tmp_path / "trace.itf.json"
     file.write_text(json.dumps(change(json.loads(traces["trace.itf.json"]))))
     found = quorate("replay", SPEC, file, "-c", "rms=2")
@@ -94,8 +94,8 @@ def test_itf_of_before_and_of_others_is_followed(quorate, traces, tmp_path, chan
     assert ("`consistency` is false" in found.stdout) is concluded
 
 
-def test_a_state_that_no_action_leads_to_is_told(quorate, traces, tmp_path):
-    """Also where the trace names no actions; the right protocol has no such step."""
+def test_a_state_that_no_action_leads_to_is_reported(quorate, traces, tmp_path):
+    """The trace names no actions, and the correct protocol has no step to that state."""
     file = tmp_path / "trace.itf.json"
     file.write_text(json.dumps(foreign(json.loads(traces["trace.itf.json"]))))
     found = quorate("replay", "two-phase-commit", file, "-c", "rms=2")
@@ -103,8 +103,8 @@ def test_a_state_that_no_action_leads_to_is_told(quorate, traces, tmp_path):
     assert found.exit_code == 1
 
 
-def test_a_lasso_of_others_need_not_repeat_the_state_at_which_it_begins(quorate, tmp_path):
-    """ITF leaves that open."""
+def test_a_foreign_lasso_need_not_repeat_the_first_state_of_its_loop(quorate, tmp_path):
+    """ITF allows both forms."""
     spec = tmp_path / "lamp.py"
     spec.write_text(
         "from checker.lang import *\n\n@frozen\nclass S:\n    on: bool\n\n@frozen\nclass Lamp(Model[S]):\n"
@@ -138,7 +138,7 @@ LOOKS = {
 
 
 @pytest.mark.parametrize("text", LOOKS)
-def test_what_is_no_trace_is_named(quorate, tmp_path, text):
+def test_the_error_says_what_a_file_holds_instead_of_a_trace(quorate, tmp_path, text):
     file = tmp_path / "trace.json"
     file.write_text(text)
     found = quorate("replay", SPEC, file)
@@ -158,7 +158,7 @@ JSON = st.recursive(
 @settings(max_examples=300, deadline=None, database=None)
 @given(data=st.data())
 def test_any_json_is_a_trace_or_refused(traces, data):
-    """One part of a good file is exchanged for something else."""
+    """One part of a valid file is replaced with arbitrary JSON."""
     whole = json.loads(traces[data.draw(st.sampled_from(sorted(traces)))])
     inner = whole
     while True:

@@ -47,7 +47,7 @@ LINE = 1 + SPEC.splitlines().index("    def small(self, s: State) -> bool:")
 
 @pytest.fixture
 def project(tmp_path, monkeypatch):
-    """Two folders with a file `limits.py` each: in `good` nothing is violated, in `bad` something is."""
+    """Two folders that each have a `limits.py`. The spec in `good` passes, and the one in `bad` fails."""
     for name, limit in (("good", 2), ("bad", 4)):
         (tmp_path / name).mkdir()
         (tmp_path / name / "spec.py").write_text(SPEC)
@@ -77,7 +77,7 @@ def test_the_exit_code_is_that_of_the_worst_spec_and_neighbours_are_not_mixed_up
 
 @pytest.mark.parametrize("package", ["parts", "specs"])
 def test_packages_of_the_same_name_are_not_mixed_up(project, quorate, package):
-    """Also where the package has the name of the library's."""
+    """This includes a package with the same name as the library's."""
     for name in ("good", "bad"):
         Path(name, package).mkdir()
         Path(name, package, "__init__.py").write_text("")
@@ -92,7 +92,7 @@ def test_packages_of_the_same_name_are_not_mixed_up(project, quorate, package):
         assert [one["exit_code"] for one in json.loads(done.stdout)["results"]] == codes
 
 
-def test_a_mistake_comes_before_an_open_verdict(project, quorate):
+def test_an_error_outranks_an_inconclusive_verdict(project, quorate):
     assert quorate("check", "good/spec.py", "two-phase-commit", "--max-states", 3).exit_code == 3
     assert quorate("check", "good/spec.py", "none.py", "--max-states", 3).exit_code == 2
 
@@ -121,7 +121,7 @@ def test_one_run_writes_all_reports(project, quorate):
 
 
 def test_a_deadlock_is_shown_at_the_last_action(project, quorate):
-    """No method defines the property that it violates."""
+    """Deadlock freedom has no method of its own to point at."""
     text = SPEC.replace("else State(0)", "else None")
     Path("good/spec.py").write_text(text)
     done = quorate("check", "good/spec.py", "--format", "github")
@@ -138,7 +138,7 @@ def test_the_report_of_a_single_spec_is_the_same_with_and_without_further_report
     assert alone.exit_code == with_more.exit_code == 1
 
 
-def test_a_report_that_cannot_be_written_is_told_before_the_search(project, quorate):
+def test_an_unwritable_report_is_an_error_before_the_search(project, quorate):
     done = quorate("check", "good/spec.py", "--report", "sarif=nowhere/x.sarif")
     assert done.exit_code == 2
     assert "nowhere/x.sarif" in done.stderr
@@ -162,7 +162,7 @@ def test_a_project_names_its_specs_and_their_options(project, quorate):
         'specs = ["good/spec.py", { spec = "bad/spec.py", constants = { most = 5 } }]\nlarger-bounds = false'
     )
     assert quorate("check").exit_code == 0
-    assert quorate("check", "-c", "most=3").exit_code == 1  # the command line goes first
+    assert quorate("check", "-c", "most=3").exit_code == 1  # the command line takes precedence
     configure('specs = ["good/spec.py", "bad/spec.py"]\nproperties = ["one"]')
     os.chdir("good")
     done = quorate("check", "--format", "json")
@@ -207,7 +207,7 @@ def test_a_mistake_in_the_table_is_shown_with_its_line(project, quorate, text, l
 
 @pytest.mark.parametrize("value", ['"many"', "5, mots = 3"])
 def test_a_mistake_in_a_constant_is_blamed_on_the_file(project, quorate, value):
-    """Nobody has written it on the command line."""
+    """The constant came from the project file, not from the command line."""
     configure(
         f'specs = [\n  "good/spec.py",\n  {{ spec = "bad/spec.py", constants = {{ most = {value} }} }},\n]'
     )

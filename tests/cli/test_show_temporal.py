@@ -50,7 +50,7 @@ class Lamp(Switch):
 
 
 def sections(text):
-    """The rows under each title, words joined by single blanks."""
+    """Return the rows under each title, with whitespace normalised."""
     found, title = {}, ""
     for line in text.splitlines():
         if line and not line.startswith(" "):

@@ -1,4 +1,4 @@
-"""Standard output is for reports alone, and one that cannot be written is told in one line."""
+"""Standard output carries only reports. If it cannot be written, the error is a single line."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ QUORATE = (sys.executable, "-m", "checker")
 
 @pytest.fixture
 def talkative(tmp_path, specs) -> Path:
-    """The counter, which prints when it is imported, in an action and in a property."""
+    """A counter spec that prints on import, in an action and in a property."""
     text = (specs / "counter.py").read_text()
     text = text.replace(
         "        return s.count <= self.limit",
@@ -29,7 +29,7 @@ def talkative(tmp_path, specs) -> Path:
 
 @pytest.mark.parametrize("command", ["check", "simulate"])
 def test_what_a_spec_prints_does_not_corrupt_json(quorate, talkative, command):
-    """Everything that it prints goes to standard error."""
+    """The spec's output goes to standard error."""
     result = quorate(command, talkative, "--format", "json")
     assert json.loads(result.stdout)["spec"] == "counter"
     for said in ("importing\n", "acting\n", "judging\n"):
@@ -37,7 +37,7 @@ def test_what_a_spec_prints_does_not_corrupt_json(quorate, talkative, command):
 
 
 def test_what_a_spec_prints_is_not_in_a_replay(quorate, talkative, tmp_path):
-    """Neither when it is imported nor while it is followed."""
+    """This covers output during both the import and the replay."""
     trace = tmp_path / "trace.json"
     quorate("check", talkative, "-c", "jump=5", "--trace", trace)
     result = quorate("replay", talkative, trace)
@@ -47,7 +47,7 @@ def test_what_a_spec_prints_is_not_in_a_replay(quorate, talkative, tmp_path):
 
 
 def test_what_a_spec_prints_is_not_in_show(quorate, talkative):
-    """Show imports it only."""
+    """`show` only imports the spec."""
     result = quorate("show", talkative)
     assert result.stdout.startswith("counter\n")
     assert result.stderr == "importing\n"
@@ -64,8 +64,8 @@ def test_what_the_library_prints_is_not_in_list(tmp_path, monkeypatch, quorate):
     assert result.stderr == "importing\n"
 
 
-def test_standard_output_is_as_before_after_a_command(quorate, talkative):
-    """The stream is given back, also after a mistake."""
+def test_standard_output_is_restored_after_a_command(quorate, talkative):
+    """It is restored after an error too."""
     before = sys.stdout
     quorate("check", talkative, "-c", "limits=3")
     assert sys.stdout is before
@@ -73,8 +73,8 @@ def test_standard_output_is_as_before_after_a_command(quorate, talkative):
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
 @pytest.mark.parametrize("command", ["--help", "check --help", "list", "check two-phase-commit"])
-def test_a_full_disk_is_told_in_one_line(command):
-    """No traceback, and no exit code that could be taken for a verdict."""
+def test_a_full_disk_is_reported_in_one_line(command):
+    """There is no traceback, and the exit code cannot be mistaken for a verdict."""
     with open("/dev/full", "w") as full:
         done = subprocess.run(
             [*QUORATE, *command.split()],
@@ -89,8 +89,8 @@ def test_a_full_disk_is_told_in_one_line(command):
     assert done.returncode == 2
 
 
-def test_a_closed_standard_output_is_told_in_one_line():
-    """As a shell's `>&-` leaves it."""
+def test_a_closed_standard_output_is_reported_in_one_line():
+    """A shell's `>&-` closes it like this."""
     done = subprocess.run(
         ["sh", "-c", 'exec "$0" -m checker show two-phase-commit >&-', sys.executable],
         cwd=ROOT,
@@ -103,7 +103,7 @@ def test_a_closed_standard_output_is_told_in_one_line():
 
 
 def test_a_bare_checkout_without_click_says_what_to_install():
-    """Without site-packages none of the dependencies is there."""
+    """Without site-packages, no dependency is available."""
     done = subprocess.run(
         [sys.executable, "-S", "-E", "-m", "checker", "list"],
         cwd=ROOT,

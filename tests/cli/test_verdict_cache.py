@@ -1,4 +1,4 @@
-"""The cache of verdicts: it answers what has not changed, and nothing else."""
+"""The verdict cache answers only if nothing has changed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ CACHED = "from the cache"
 
 @pytest.fixture
 def check(tmp_path, monkeypatch, quorate):
-    """Check the spec in an empty folder, with a cache of its own; whether the answer came from there, and the exit code."""
+    """Check the spec in an empty folder with its own cache. Return whether the result was cached, and the exit code."""
     monkeypatch.setenv("QUORATE_CACHE", str(tmp_path / "cache"))
     monkeypatch.delenv("QUORATE_NO_CACHE", raising=False)
     monkeypatch.chdir(tmp_path)
@@ -35,7 +35,7 @@ def entries(folder: Path) -> list[Path]:
     return list((folder / "cache" / "verdicts").glob("*"))
 
 
-def test_the_same_question_is_answered_once(check, quorate):
+def test_a_repeated_check_is_cached(check, quorate):
     first = quorate("check", "spec.py", "--format", "json").stdout
     again = quorate("check", "spec.py", "--format", "json").stdout
     assert json.loads(first) == json.loads(again) | {"from_cache": None}
@@ -93,7 +93,7 @@ def test_a_trace_of_processes_comes_back_in_a_new_process(check):
     ],
     ids=["spec", "import", "flags"],
 )
-def test_a_change_asks_again(check, change, monkeypatch):
+def test_a_change_invalidates_the_cache(check, change, monkeypatch):
     monkeypatch.setenv("CFLAGS", "-O1")
     assert check() == (False, 0)
     assert check() == (True, 0)
@@ -105,13 +105,13 @@ def test_a_change_asks_again(check, change, monkeypatch):
     "options",
     [("-c", "most=4"), ("--property", "one"), ("--no-deadlock",), ("--search", "dfs"), ("--seed", 1)],
 )
-def test_another_question_is_asked_again(check, options):
+def test_other_options_get_their_own_entry(check, options):
     assert check() == (False, 0)
     assert check(*options)[0] is False
     assert check(*options)[0] is True
 
 
-def test_what_is_unknown_is_never_kept(check, tmp_path):
+def test_an_unknown_verdict_is_never_cached(check, tmp_path):
     assert check("--max-states", 1) == (False, 3)
     assert check("--max-states", 1) == (False, 3)
     assert entries(tmp_path) == []
@@ -129,7 +129,7 @@ def test_a_damaged_or_exchanged_entry_is_ignored(check, tmp_path):
         assert check() == (True, 0)
 
 
-def test_another_version_of_quorate_asks_again(check, monkeypatch, tmp_path):
+def test_another_version_of_quorate_invalidates_the_cache(check, monkeypatch, tmp_path):
     from checker.cli import verdict_cache
 
     assert check() == (False, 0)

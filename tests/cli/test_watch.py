@@ -1,4 +1,4 @@
-"""What surrounds a run: Ctrl-C, and the live table of a proof."""
+"""Ctrl-C handling and progress output, including the live table of a proof."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ ROOT = Path(__file__).parents[2]
 
 
 @pytest.mark.parametrize("around", [watching, watching_proof])
-def test_the_first_ctrl_c_asks_to_stop_and_the_handler_is_gone_at_the_end(around, capsys):
+def test_the_first_ctrl_c_requests_a_stop_and_the_handler_is_restored(around, capsys):
     before = signal.getsignal(signal.SIGINT)
     with around() as watch:
         assert not watch.stopped()
@@ -43,7 +43,7 @@ print("the report")
 
 
 def test_a_terminal_gets_a_live_table_of_the_obligations():
-    """On standard error; it is gone at the end, which comes when the table was seen."""
+    """The table goes to standard error and is erased at the end. The fake proof ends once the test has seen it."""
     main, other = pty.openpty()
     environment = {**os.environ, "TERM": "xterm", "COLUMNS": "100"}
     with subprocess.Popen(
@@ -68,8 +68,8 @@ def test_a_terminal_gets_a_live_table_of_the_obligations():
     assert out == "the report\n"
 
 
-def test_elsewhere_there_is_no_display():
-    """A log gets its first line of progress only after some seconds."""
+def test_there_is_no_live_table_without_a_terminal():
+    """A log gets its first progress line only after some seconds."""
     done = subprocess.run(
         [sys.executable, "-c", PROOF],
         cwd=ROOT,
@@ -84,7 +84,7 @@ SPEC = Path(__file__).parent / "specs" / "without_end.py"
 
 
 def test_ctrl_c_ends_an_action_that_does_not_return():
-    """Pressed once the action runs; the report says where the spec was, and has what was found before."""
+    """The report says where the spec was interrupted, and keeps the earlier results."""
     command = [sys.executable, "-c", PRESSED, "check", str(SPEC), "--format", "json"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert "Press Ctrl-C again to quit immediately" in done.stderr
@@ -110,7 +110,7 @@ main()
 
 
 def test_ctrl_c_may_come_while_progress_is_written(monkeypatch, capfd):
-    """No buffer takes two texts at a time."""
+    """A buffered stream is not reentrant, so the signal handler must not write to it."""
 
     class Interrupted(io.FileIO):
         def write(self, content):
@@ -129,7 +129,7 @@ def test_ctrl_c_may_come_while_progress_is_written(monkeypatch, capfd):
     )
 
 
-def test_a_module_that_does_not_end_is_named_too(tmp_path, quorate):
+def test_a_module_whose_import_never_ends_is_named(tmp_path, quorate):
     """Importing a spec runs it."""
     file = tmp_path / "imports.py"
     file.write_text("there = 1\nwhile there:\n    there += 1\n")
@@ -150,8 +150,8 @@ main()
 
 
 @pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="there is no such clock")
-def test_c_code_that_does_not_end_is_ended_by_the_system(tmp_path):
-    """No Python runs meanwhile, so there is no report, but the place is told."""
+def test_endless_c_code_is_killed_by_a_signal(tmp_path):
+    """No Python code can run, so there is no report, but the source location is printed."""
     file = tmp_path / "sums.py"
     file.write_text("from itertools import count\nsum(count())\n")
     command = [sys.executable, "-c", IN_C, "check", str(file), "--timeout", "0.3"]
@@ -161,7 +161,7 @@ def test_c_code_that_does_not_end_is_ended_by_the_system(tmp_path):
 
 
 def test_a_log_gets_lines_at_doubling_intervals(monkeypatch, capsys):
-    """Of a search that reports each second, for a minute and a half."""
+    """The simulated search reports progress every second for 90 seconds."""
     now = iter(range(1000))
     monkeypatch.setattr(watch, "FIRST_LINE_S", 10)
     monkeypatch.setattr(watch, "LONGEST_SILENCE_S", 25)

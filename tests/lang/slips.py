@@ -1,4 +1,4 @@
-"""Specs with a slip, written as a user would: a model that counts up, and a cluster whose nodes ping each other."""
+"""Templates for specs with a mistake: a model that counts up, and a cluster whose nodes ping each other."""
 
 from __future__ import annotations
 
@@ -124,25 +124,25 @@ class Made(Pings, Cluster[Node, Server, Ping, Timer, Ask]):
 
 
 def counter(body: str) -> str:
-    """The counter with a variant `Made`, which has this body."""
+    """Return the counter's source, with a variant `Made` that has this body."""
     return f"{COUNTER}\n@frozen\nclass Made(Up):\n{textwrap.indent(textwrap.dedent(body).strip(), '    ')}\n"
 
 
 def cluster(old: str = "", new: str = "") -> str:
-    """The cluster with one text in place of another, which it has."""
+    """Return the cluster's source, with `old` replaced by `new`."""
     assert old in CLUSTER
     return CLUSTER.replace(old, new) if old else CLUSTER
 
 
 def declared(folder: Path, text: str) -> Declaration:
-    """What the model `Made` of a file with this text declares."""
+    """Write this text to a file, and return the declaration of its model `Made`."""
     file = folder / "slip.py"
     file.write_text(text, encoding="utf-8")
     return declare(instantiate(find(f"{file}:Made")))
 
 
 def mistake(folder: Path, text: str) -> tuple[str, str]:
-    """The code of the error that `Made` raises, and the text that the message points at."""
+    """Return the code of the error that `Made` raises, and the source text that it points at."""
     with pytest.raises(SpecError) as raised:
         declared(folder, text)
     problem = raised.value.problem

@@ -1,4 +1,4 @@
-"""A cluster model that overrides `boots` with other parameters is told how to do so."""
+"""The error for a cluster model that overrides `boots` with other parameters explains the fix."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""The environment does what it says: each fault can happen, and nothing else does."""
+"""The cluster environment injects exactly the faults that it is configured for."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ class Post(Posts, Cluster[Node, Server, Letter, Timer, Do, bool]):
 
 
 def outcome(model: Post) -> dict[str, str]:
-    """The verdicts by property, without deadlocks; every search is finished."""
+    """Run a complete search without the deadlock check, and return each property's verdict."""
     result = check(model, deadlock=False, keep_going=True)
     assert result.stopped is None
     return {prop.name: str(prop.verdict) for prop in result.properties}
@@ -131,30 +131,29 @@ def test_drawing_takes_no_name_from_a_spec() -> None:
     assert event == (Node(1), ("go", " timeout"))
 
 
-def test_links_with_order_keep_it_when_nothing_fails() -> None:
-    """Two letters to one node arrive as they were sent."""
+def test_fifo_links_keep_the_order_without_faults() -> None:
+    """Two messages to one node arrive in the order in which they were sent."""
     assert outcome(Post(fifo=True))["a_before_b"] == "exhaustive within bounds"
     assert outcome(Post())["a_before_b"] == "violated"
 
 
-def test_links_with_order_keep_it_when_the_sender_crashes() -> None:
-    """Only the last letters to a node can be missing, not the first alone."""
+def test_fifo_links_keep_the_order_when_the_sender_crashes() -> None:
+    """A crash can lose the last messages to a node, but not only the first."""
     assert outcome(Post(fifo=True, crashes=1, restarts=False))["a_before_b"] == "exhaustive within bounds"
 
 
-def test_a_lossy_link_with_order_may_lose_the_first_letter() -> None:
-    """What arrives is in order, but the first may be missing."""
+def test_a_lossy_fifo_link_may_lose_the_first_message() -> None:
     assert outcome(Post(fifo=True, lossy=True))["a_before_b"] == "violated"
 
 
-def test_what_the_first_step_sends_may_be_lost() -> None:
-    """Also what nodes send as they start, which nothing else would show: A is sent once."""
+def test_messages_sent_at_boot_may_be_lost() -> None:
+    """A is sent only once, at boot, so no other step could lose it."""
     assert outcome(Post(fifo=True, at_start=True, requests=0))["a_before_b"] == "exhaustive for this size"
     assert outcome(Post(fifo=True, at_start=True, requests=0, lossy=True))["a_before_b"] == "violated"
 
 
-def test_a_crash_may_come_between_the_disk_and_the_answer() -> None:
-    """The classic reason to retry: it is done, and nobody was told."""
+def test_a_crash_may_come_between_the_write_and_the_reply() -> None:
+    """This is the classic reason to retry: the request took effect, but the client got no reply."""
     without = check(Post(), deadlock=False, keep_going=True)
     assert not holds(without, "done_but_not_answered")
     crashing = check(Post(crashes=1), deadlock=False, keep_going=True)
@@ -164,7 +163,7 @@ def test_a_crash_may_come_between_the_disk_and_the_answer() -> None:
 
 
 def test_a_crash_resets_exactly_the_volatile_fields() -> None:
-    """What is durable is still there in a node that is down; what is volatile is as in `boot`."""
+    """A crashed node keeps its durable fields. Its volatile fields have the values from `boot`."""
     model = Post(crashes=1, restarts=False)
     result = check(model, deadlock=False, keep_going=True)
     trace = result["a_crash_forgets"].trace
@@ -174,14 +173,13 @@ def test_a_crash_resets_exactly_the_volatile_fields() -> None:
 
 
 @pytest.mark.parametrize(("limit", "model"), [("requests", Post()), ("crashes", Post(requests=0, crashes=1))])
-def test_a_budget_that_is_used_up_is_a_bound_reached(limit: str, model: Post) -> None:
-    """One more crash, or request, was there to happen."""
+def test_an_exhausted_fault_or_request_budget_is_a_reached_bound(limit: str, model: Post) -> None:
     result = check(model, properties=["a_before_b"], keep_going=True)
     assert [bound.bound.partition(":")[0] for bound in result.bounds_reached] == [limit]
 
 
-def test_a_duplicating_network_delivers_again_and_again() -> None:
-    """A copy stays behind, so that a message may arrive after a later one."""
+def test_a_duplicating_network_delivers_copies() -> None:
+    """A copy stays in flight, so a message may arrive again after a later one."""
     once = check(Post(at_start=True, requests=0), deadlock=False)
     again = check(Post(at_start=True, requests=0, duplicating=True), deadlock=False)
     names = [action.name for action in again.actions]
@@ -198,7 +196,7 @@ class Punctual(Post):
 
 
 @pytest.mark.parametrize("faults", [{}, {"lossy": True}, {"crashes": 1, "restarts": False}], ids=str)
-def test_a_model_may_say_when_timers_fire(faults: dict[str, bool]) -> None:
-    """Also those that fire in a step of which something is lost."""
+def test_a_model_can_restrict_when_timers_fire(faults: dict[str, bool]) -> None:
+    """The restriction also applies to timer steps that a fault cuts short."""
     assert outcome(Post(at_start=True, requests=0, **faults))["a_before_b"] == "violated"
     assert outcome(Punctual(at_start=True, requests=0, **faults))["a_before_b"] != "violated"

@@ -1,4 +1,4 @@
-"""What faults do to a cluster: they keep nobody going, and what is lost with a node is lost."""
+"""Faults in a cluster never count as progress, and a crash loses what the node had not written."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ class Asking(Asks, Cluster[Node, Waiter, Question, None, Go]):
 def test_a_fault_beyond_its_budget_is_no_way_out_of_a_deadlock(
     engine: Engine, faults: dict[str, Any]
 ) -> None:
-    """Everybody waits for everybody, and one crash more would not help."""
+    """All nodes wait for each other, and one more crash would not help."""
     result = check(Asking(**faults), engine=engine, properties=["deadlock_freedom"])
     assert not result["deadlock_freedom"].holds
     trace = result["deadlock_freedom"].trace
@@ -99,14 +99,14 @@ def test_a_fault_beyond_its_budget_is_no_way_out_of_a_deadlock(
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("faults", [{}, {"crashes": 1}], ids=str)
-def test_a_cluster_that_waits_for_clients_is_not_dead(engine: Engine, faults: dict[str, Any]) -> None:
-    """One request more than the budget would be taken."""
+def test_a_cluster_that_waits_for_clients_is_not_deadlocked(engine: Engine, faults: dict[str, Any]) -> None:
+    """It would accept another request if the budget allowed one."""
     result = check(Asking(answers=True, **faults), engine=engine, properties=["deadlock_freedom"])
     assert result["deadlock_freedom"].holds
 
 
-def test_a_proof_knows_that_a_fault_is_no_way_out() -> None:
-    """The prover agrees with the search, on what is dead and on what waits for clients."""
+def test_a_proof_does_not_count_a_fault_as_a_way_out_of_a_deadlock() -> None:
+    """The prover agrees with the search on both the deadlocked cluster and the one that waits for clients."""
     stuck = prove(Asking(crashes=1), properties=["deadlock_freedom"])
     assert str(stuck["deadlock_freedom"].verdict) == "violated"
     waiting = prove(Asking(crashes=1, answers=True), properties=["deadlock_freedom"])
@@ -114,8 +114,8 @@ def test_a_proof_knows_that_a_fault_is_no_way_out() -> None:
 
 
 @pytest.mark.parametrize("fifo", [False, True], ids=["bag", "fifo"])
-def test_nothing_is_kept_for_a_node_that_stays_down(fifo: bool) -> None:
-    """So messages to it do not take the room of others, and no bound on them ends the behaviours of the living."""
+def test_messages_to_a_node_that_stays_down_are_dropped(fifo: bool) -> None:
+    """Otherwise they would fill the network, and its bound would cut off the behaviours of the live nodes."""
     model = Asking(answers=True, crashes=1, restarts=False, fifo=fifo, max_in_flight=2, requests=3)
     assert check(model, deadlock=False)["nothing_is_sent_to_the_dead"].holds
 
@@ -189,7 +189,7 @@ class CopyingOverQueues(Copying):
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_crash_may_come_between_receiving_and_writing(engine: Engine) -> None:
-    """The message is off the link, and nothing of it is on disk."""
+    """The message has left the link, but none of its effects is on disk."""
     assert check(Copying(), engine=engine, deadlock=False)["no_gap"].holds
     crashing = check(Copying(crashes=1), engine=engine, deadlock=False)
     assert not crashing["no_gap"].holds

@@ -1,4 +1,4 @@
-"""What a model declares: roles, overrides, domains, constants; each mistake with code and place."""
+"""Declaring a model: roles, overrides, domains and constants. Each mistake has an error code and a location."""
 
 from __future__ import annotations
 
@@ -250,7 +250,7 @@ DECLARED = declare(MODEL)
 
 
 def witnesses(model: Model[Any], action_name: str) -> list[tuple[Any, ...]]:
-    """What an action's parameters range over in the state START."""
+    """Return the argument tuples that an action's parameters range over in the state START."""
     system = ReferenceSystem(declare(model))
     return system.available(list(system.action_names).index(action_name), START)
 
@@ -263,7 +263,7 @@ def names(things: Any) -> list[str]:
 
 
 def test_each_role_is_read() -> None:
-    """In the order of definition, with the first line of the docstring."""
+    """Methods are listed in the order of definition, each with the first line of its docstring."""
     assert names(DECLARED.initial) == ["start", "elsewhere"]
     assert names(DECLARED.actions)[:3] == ["over_type", "over_set", "over_map"]
     assert [(prop.name, prop.kind) for prop in DECLARED.properties] == [
@@ -283,13 +283,13 @@ def test_each_role_is_read() -> None:
 
 
 def test_a_decorated_method_is_still_the_plain_function() -> None:
-    """Tests and debuggers call it as it is written."""
+    """Tests and debuggers can call it directly."""
     assert MODEL.over_type(START, N1, 1) is START
     assert MODEL.an_invariant(START) is True
 
 
 def test_constants_have_their_types_values_and_defaults() -> None:
-    """A size is an integer from 1; a constant may be of a sort."""
+    """A size is an integer of at least 1. A constant may be a member of a sort."""
     found = {
         c.name: (c.type, c.value, c.default) for c in declare(Everything(size=3, first=Node(3))).constants
     }
@@ -303,8 +303,8 @@ def test_constants_have_their_types_values_and_defaults() -> None:
 # -- overrides --
 
 
-def test_an_override_keeps_its_mark_and_its_place() -> None:
-    """A method that is overridden without a mark has the one of the base."""
+def test_an_override_keeps_its_mark_and_its_position() -> None:
+    """An override without a decorator inherits the mark of the base method."""
     declared = declare(Fewer())
     overridden = next(a for a in declared.actions if a.name == "over_map")
     assert overridden.doc == "Overridden without a mark."
@@ -312,8 +312,8 @@ def test_an_override_keeps_its_mark_and_its_place() -> None:
     assert names(declared.actions)[-1] == "one_more"
 
 
-def test_overriding_by_none_removes() -> None:
-    """An initial state, an action, a property: gone."""
+def test_setting_a_method_to_none_removes_it() -> None:
+    """This works for initial states, actions, properties and lemmas."""
     declared = declare(Fewer())
     assert names(declared.initial) == ["elsewhere"]
     assert "over_set" not in names(declared.actions)
@@ -322,13 +322,12 @@ def test_overriding_by_none_removes() -> None:
 
 
 def test_a_lemma_that_is_overridden_is_still_one() -> None:
-    """It needs no mark of its own."""
+    """The override needs no decorator of its own."""
     (found,) = declare(Fewer()).lemmas
     assert (found.kind, found.doc, found.function(MODEL, START)) == ("lemma", "Overridden too.", False)
 
 
 def test_a_lemma_may_become_a_property_and_the_other_way_round() -> None:
-    """Another mark wins, as anywhere."""
     declared = declare(Marked())
     assert [(prop.name, prop.kind) for prop in declared.properties if "a_lemma" in prop.name] == [
         ("a_lemma", "always")
@@ -337,22 +336,21 @@ def test_a_lemma_may_become_a_property_and_the_other_way_round() -> None:
 
 
 def test_lemmas_can_be_left_out() -> None:
-    """All of them, or all but some."""
+    """`without_lemmas` removes all lemmas, or all but the given ones."""
     assert DECLARED.without_lemmas().lemmas == ()
     assert DECLARED.without_lemmas(but=DECLARED.lemmas[1:]).lemmas == DECLARED.lemmas[1:]
     assert DECLARED.without_lemmas().properties == DECLARED.properties
 
 
-def test_a_lemma_looks_at_one_state() -> None:
-    """Two would be a step."""
+def test_a_lemma_takes_exactly_one_state() -> None:
     with pytest.raises(SpecError) as caught:
         declare(OverTwo())
     assert caught.value.problem.code == "property/parameters"
     assert "`over_two` takes 3 parameters" in caught.value.problem.what
 
 
-def test_another_mark_wins() -> None:
-    """A `sometimes` that is overridden as `always` is one."""
+def test_the_mark_of_an_override_wins() -> None:
+    """A `sometimes` that is overridden with `@always` becomes an invariant."""
     kinds = {prop.name: prop.kind for prop in declare(Fewer()).properties}
     assert kinds["a_goal"] == "always"
 
@@ -380,24 +378,24 @@ def test_another_mark_wins() -> None:
     ],
 )
 def test_what_a_parameter_ranges_over(name: str, expected: list[Any]) -> None:
-    """Each member of a set, each different member of a bag, each item of a sequence, each key."""
+    """It ranges over the members of a set, the distinct members of a bag, the items of a sequence or the keys of a map."""
     assert witnesses(MODEL, name) == expected
 
 
 def test_an_overridden_domain_is_used() -> None:
-    """The default names the method, not the function that it was when the action was written."""
+    """The domain is looked up by the method's name, so it is not bound to the base class's function."""
     assert witnesses(Fewer(), "over_others") == [(N1, N1), (N2, N2)]
 
 
 def test_every_witness_is_one_transition() -> None:
-    """Three different states; each has 2 + 2 + 2 + 2 + 3 + 2 + number + 2 + 2 + 4 + 4 self-loops."""
+    """There are three states, each with 2 + 2 + 2 + 2 + 3 + 2 + number + 2 + 2 + 4 + 4 self-loops."""
     result = check(MODEL)
     each = 2 + 2 + 2 + 2 + 3 + 2 + 2 + 2 + 4 + 4
     assert result.states == Counts(distinct=3, generated=3 + 3 * each + (3 + 0 + 1), depth=1)
 
 
 def test_parameters_know_their_domains() -> None:
-    """The declaration says which field or function it is, and what the function takes."""
+    """The declaration records the field or function of each domain, and that function's arguments."""
     parameters = {a.name: a.parameters for a in DECLARED.actions}
     assert parameters["over_set"][0].field == "nodes"
     assert parameters["over_type"][0].over_type
@@ -624,7 +622,7 @@ class UnknownName(Base):
     ],
 )
 def test_a_mistake_is_shown_where_it_was_made(cls: type[Model[Any]], code: str, carets: str) -> None:
-    """The error has its code, says what to write instead, and points at the culprit."""
+    """The error has a code, a remedy, and the location of the offending source."""
     with pytest.raises(SpecError) as raised:
         declare(cls())
     problem = raised.value.problem
@@ -650,9 +648,7 @@ def test_a_mistake_is_shown_where_it_was_made(cls: type[Model[Any]], code: str, 
         (Everything(first=Node(3)), "first", "n3"),
     ],
 )
-def test_a_constant_outside_its_type_is_a_mistake_in_the_call(
-    model: Model[Any], name: str, value: str
-) -> None:
+def test_a_constant_outside_its_type_is_a_call_error(model: Model[Any], name: str, value: str) -> None:
     """The message names the constant and the value, and points at its declaration."""
     with pytest.raises(CallError) as raised:
         declare(model)
@@ -665,8 +661,8 @@ def test_a_constant_outside_its_type_is_a_mistake_in_the_call(
 
 
 @pytest.mark.parametrize("thing", [Everything, 5, None, START])
-def test_what_is_no_model_is_a_mistake_in_the_call(thing: Any) -> None:
-    """The class of a model is the common one."""
+def test_declaring_something_other_than_a_model_is_a_call_error(thing: Any) -> None:
+    """The common mistake is to pass the class instead of an instance."""
     with pytest.raises(CallError) as raised:
         declare(thing)
     assert raised.value.problem.code == "call/not-a-model"
@@ -687,14 +683,13 @@ def test_ids_are_class_names_in_lower_case(name: str, expected: str) -> None:
 
 
 def test_every_is_the_set_of_all_members() -> None:
-    """Of a sort, as many as the model has; of the same model always the same set."""
+    """The size of the sort comes from the model, and repeated calls return the same object."""
     assert MODEL.every(Node) == {N1, N2}
     assert MODEL.every(Node) is MODEL.every(Node)
     assert Everything(size=3).every(Node) == {N1, N2, Node(3)}
 
 
-def test_a_declaration_is_data() -> None:
-    """Two readings of one model are alike."""
+def test_declaring_a_model_twice_gives_the_same_declaration() -> None:
     again: Declaration = declare(MODEL)
     assert again.state == DECLARED.state
     assert names(again.actions) == names(DECLARED.actions)

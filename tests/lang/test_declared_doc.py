@@ -1,4 +1,4 @@
-"""What a model says of itself is its own docstring."""
+"""A model's description is its own docstring."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Silent(Switch):
     pass
 
 
-def test_a_model_says_what_its_class_says():
-    """A class without a docstring says nothing, least of all what the class it derives from says."""
+def test_a_model_does_not_inherit_its_description():
+    """A class without a docstring has an empty description, even if its base class has one."""
     assert declare(Switch()).doc == "A light."
     assert declare(Silent()).doc == ""

@@ -1,4 +1,4 @@
-"""A parameter may range over what a lambda computes, if that takes the model first."""
+"""A parameter may range over the result of a lambda whose first parameter is the model."""
 
 from __future__ import annotations
 
@@ -39,13 +39,13 @@ def _counter(folder: Path, domain: str) -> str:
 
 
 def test_a_lambda_that_takes_the_model_first(tmp_path: Path) -> None:
-    """It is like a method."""
+    """The lambda is treated like a method."""
     declared = declare(find(_counter(tmp_path, "lambda self, s: range(s.n, 4)"))())
     assert [one.name for one in declared.actions] == ["jumps"]
 
 
-def test_a_lambda_that_takes_the_state_alone(tmp_path: Path) -> None:
-    """It would get the model, and complain that this has no fields of a state."""
+def test_a_lambda_that_takes_only_the_state_is_refused(tmp_path: Path) -> None:
+    """Otherwise it would receive the model, and fail confusingly on the first field that it reads."""
     with pytest.raises(SpecError) as caught:
         declare(find(_counter(tmp_path, "lambda s: range(s.n, 4)"))())
     assert caught.value.problem.code == "action/domain-parameter"
@@ -53,8 +53,8 @@ def test_a_lambda_that_takes_the_state_alone(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("choice", ["range(s.n, 4)", "range(s.n + self.least, 4)"])
-def test_both_engines_read_it(tmp_path: Path, choice: str) -> None:
-    """The compiler knows the state that a lambda takes without an annotation."""
+def test_both_engines_evaluate_a_lambda_domain(tmp_path: Path, choice: str) -> None:
+    """The compiler infers the type of the lambda's state parameter, which has no annotation."""
     text = SPEC.replace("    @initial", "    least: Annotated[int, Between(0, 3)] = 1\n\n    @initial", 1)
     file = tmp_path / "jumping.py"
     file.write_text(text.replace("DOMAIN", f"lambda self, s: {choice}"))

@@ -1,4 +1,4 @@
-"""The hints of a model for whoever draws it: what they say, and what a spec calls by the same names."""
+"""A model's drawing hints, and specs that use the same method names for something else."""
 
 from __future__ import annotations
 
@@ -90,8 +90,8 @@ def test_a_lane_shows_texts_boxes_and_labels() -> None:
 
 
 @pytest.mark.parametrize("cls", [Plain, Others, Marked, Counts])
-def test_a_model_without_hints_is_drawn_as_values_are(cls: type[Model[Any]]) -> None:
-    """So is one that has the names for something else, and it is checked as before."""
+def test_a_model_without_hints_is_drawn_with_plain_values(cls: type[Model[Any]]) -> None:
+    """So is a model that uses the names of the hints for something else, and it can still be checked."""
     model = cls()
     state = Plain().start()
     assert draw_lane_state(model, min(state.logs, key=repr), state) is None
@@ -107,6 +107,6 @@ class Narrow(Plain):
         return "new" if value.term else "old"
 
 
-def test_a_label_is_asked_about_values_of_its_type_alone() -> None:
+def test_a_label_hint_is_called_only_for_values_of_its_type() -> None:
     assert draw_value(Narrow(), Entry(True)) == "new"
     assert draw_value(Narrow(), Node(1)) == "n1"

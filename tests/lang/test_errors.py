@@ -1,4 +1,4 @@
-"""Errors: what they say, whose fault they are, and the nearest name that they offer."""
+"""Error classes: their messages, whose fault they indicate, and their suggestions for misspelt names."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from checker.lang.errors import (
 )
 
 
-def test_an_error_says_all_that_its_problem_says() -> None:
-    """Place, what, why, notes and remedy, in this order, also where nobody draws them."""
+def test_an_error_message_has_every_part_of_its_problem() -> None:
+    """`str(error)` has the location, the problem, the reason, the notes and the remedy, in this order."""
     error = SpecError(
         "some/code",
         "this is wrong",
@@ -28,13 +28,13 @@ def test_an_error_says_all_that_its_problem_says() -> None:
     assert error.problem.code == "some/code"
 
 
-def test_an_error_may_know_no_place_and_no_remedy() -> None:
-    """What is not there leaves no blank line."""
+def test_location_and_remedy_are_optional() -> None:
+    """A missing part leaves no blank line."""
     assert str(CallError("some/code", "this is wrong")) == "this is wrong"
 
 
-def test_a_fault_of_ours_is_no_fault_of_the_spec() -> None:
-    """It says so, and nothing that catches mistakes of users catches it."""
+def test_an_internal_error_is_not_blamed_on_the_spec() -> None:
+    """Its message says so, and handlers for user errors do not catch it."""
     assert str(InternalError("impossible")) == "this is a bug in Quorate, not in your spec: impossible"
     assert not issubclass(InternalError, QuorateError)
     assert issubclass(SpecError, QuorateError)
@@ -51,5 +51,5 @@ def test_a_fault_of_ours_is_no_fault_of_the_spec() -> None:
     ],
 )
 def test_the_nearest_name_is_offered(name: str, known: list[str], hint: str) -> None:
-    """One that is close, or all that there are."""
+    """The hint names a close match, or else lists all known names."""
     assert nearest(name, known) == hint

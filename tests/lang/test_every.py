@@ -1,4 +1,4 @@
-"""`every` with a type parameter: all values of what the model's class gives for it."""
+"""`every` on a type parameter returns all values of the model's type argument."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Apples(Basket[Apple]):
     apples: Size[Apple] = 2
 
 
-def test_a_type_parameter_stands_for_what_the_class_gives() -> None:
-    """Also inside another type."""
+def test_a_type_parameter_resolves_to_the_type_argument_of_the_class() -> None:
+    """This also works inside another type."""
     assert Apples().all() == {Apple(1), Apple(2)}
     assert Apples(apples=1).pairs() == {(Apple(1), False), (Apple(1), True)}

@@ -1,4 +1,4 @@
-"""Classes that extend the types of their bases: what they mean, and what is refused because something would be lost."""
+"""Classes that extend the types of their bases. An extension that would lose data is refused."""
 
 from __future__ import annotations
 
@@ -47,14 +47,13 @@ class Made(Ponging, Alone, Cluster[Node, More, Ping | Pong, Timer, Ask]):
 
 
 def extended(old: str = "", new: str = "") -> str:
-    """The spec with a change."""
+    """Return the spec's source with one replacement."""
     text = cluster("class Made(", "class Alone(") + EXTENDED
     assert old in text
     return text.replace(old, new, 1) if old else text
 
 
 def test_an_extended_protocol_runs_on_both_engines(tmp_path: Path) -> None:
-    """In a file of its own it would look the same."""
     model = declared(tmp_path, extended()).model
     results = [
         check(model, engine=engine, deadlock=False, keep_going=True) for engine in ("python", "native")
@@ -64,7 +63,6 @@ def test_an_extended_protocol_runs_on_both_engines(tmp_path: Path) -> None:
 
 
 def test_an_extended_protocol_is_proved(tmp_path: Path) -> None:
-    """The prover reads the same program."""
     text = extended(
         "    @sometimes\n    def somebody_has_heard",
         "    @always\n    def timers_are_few(self, w: World[Node, More, Ping | Pong, Timer]) -> bool:\n"
@@ -93,15 +91,15 @@ PONGS = 'Ping | Pong, Timer, Ask]):\n    """Who'
          "def receive(self, me: Node, node: More, sender: Node, message: Ping)", "protocol/handler-parameters", "receive"),
     ],
 )  # fmt: skip
-def test_what_an_extension_would_lose_is_refused(
+def test_an_extension_that_would_lose_data_is_refused(
     tmp_path: Path, old: str, new: str, code: str, at: str
 ) -> None:
-    """At the class, the field or the method that is to change."""
+    """The error points at the class, field or method that must change."""
     assert mistake(tmp_path, extended(old, new)) == (code, at)
 
 
 def test_an_inherited_method_that_makes_the_smaller_record_is_refused(tmp_path: Path) -> None:
-    """What it returns would lack the new fields."""
+    """Its result would lack the new fields."""
     text = extended(
         "        return node, ()\n\n    def request", "        return Server(node.on), ()\n\n    def request"
     )
@@ -109,7 +107,7 @@ def test_an_inherited_method_that_makes_the_smaller_record_is_refused(tmp_path: 
 
 
 def test_a_refinement_mapping_may_make_the_smaller_record(tmp_path: Path) -> None:
-    """It leads to a state of the model that was extended."""
+    """The mapping returns a state of the base model."""
     text = extended(
         "    @sometimes\n    def somebody_has_heard",
         "    @refines(Alone)\n"

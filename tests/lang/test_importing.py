@@ -1,4 +1,4 @@
-"""What to write in place of an import that fails."""
+"""Advice for an import that fails."""
 
 from __future__ import annotations
 
@@ -10,13 +10,12 @@ from checker.library.import_advice import import_advice
 @pytest.mark.parametrize(
     "name", ["quorate", "quorate.lang", "Quorate", "quorate_lang", "pyquorate", "checker.langs", "Checker"]
 )
-def test_who_imports_the_name_of_the_package_is_told_that_of_its_language(name: str) -> None:
-    """It is installed, so there is nothing to install."""
+def test_importing_the_distribution_name_suggests_the_quorate_module(name: str) -> None:
+    """The package is already installed, so the advice is not to install it."""
     told = import_advice(ModuleNotFoundError(f"No module named {name!r}", name=name))
     assert told.startswith("Write `from quorate import ...`")
 
 
-def test_other_modules_have_to_be_there() -> None:
-    """Beside the file, or installed."""
+def test_another_missing_module_must_be_installed() -> None:
     told = import_advice(ModuleNotFoundError("No module named 'numpy'", name="numpy"))
     assert told.startswith("Install `numpy`")

@@ -1,4 +1,4 @@
-"""Domains and models that are made in a loop mean what they say, or are refused."""
+"""Domains and models that are defined in a loop capture the right values, or are refused."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ class Still(Model[Place]):
         return Place(0)
 
 
-def test_a_domain_keeps_what_it_saw() -> None:
-    """Each model has as many places as its round of the loop says."""
+def test_a_domain_captures_the_loop_variable_at_its_definition() -> None:
+    """Each model has as many states as the value of `count` in its own iteration."""
     models: list[Any] = []
     for count in range(1, 4):
 
@@ -43,8 +43,8 @@ def test_a_domain_keeps_what_it_saw() -> None:
     assert [states.distinct for states in found] == [1, 2, 3]
 
 
-def test_a_model_of_a_loop_that_is_over_is_refused() -> None:
-    """Its methods would all see the last round; while the loop runs they see their own."""
+def test_a_model_from_an_earlier_iteration_is_refused() -> None:
+    """Its methods would see the last value of the loop variable. During its own iteration it can be checked."""
     models: list[Any] = []
     for top in range(3):
 

@@ -1,4 +1,4 @@
-"""How many values types have, as powers of ten, beside the numbers themselves."""
+"""`magnitude` estimates the number of values of a type as a power of ten."""
 
 from __future__ import annotations
 
@@ -40,19 +40,18 @@ DIGIT = IntType(0, 9)
     ],
     ids=str,
 )
-def test_it_is_the_logarithm_of_the_number(kind: FiniteType) -> None:
-    """For types that are small enough to count."""
+def test_magnitude_is_the_logarithm_of_the_count(kind: FiniteType) -> None:
+    """These types are small enough to count exactly."""
     assert magnitude(kind) == pytest.approx(log10(kind.count()), abs=1e-6)
 
 
 @pytest.mark.parametrize("kind", [SeqType(DIGIT, 5), SetType(DIGIT, 3), BagType(DIGIT, 6, 3)], ids=str)
-def test_bounds_on_length_and_number_are_nearly_exact(kind: FiniteType) -> None:
-    """Shorter ones, and those with a member twice, hardly count."""
+def test_the_magnitude_of_a_bounded_collection_is_nearly_exact(kind: FiniteType) -> None:
+    """Shorter collections and those with repeated members hardly affect the estimate."""
     assert magnitude(kind) == pytest.approx(log10(kind.count()), abs=0.3)
 
 
-def test_what_nobody_could_count_has_a_magnitude() -> None:
-    """A set of sets, and an integer without bounds."""
+def test_a_type_too_large_to_count_has_a_magnitude() -> None:
     assert magnitude(SetType(SetType(IntType(1, 100)))) == pytest.approx(2**100 * log10(2))
     assert magnitude(SetType(SetType(SetType(IntType(1, 100))))) == inf
     assert magnitude(IntType(0, None)) == inf

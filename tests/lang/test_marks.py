@@ -1,4 +1,4 @@
-"""Marks that nothing would read: each works, or is refused where it stands."""
+"""A mark such as `@action` either takes effect or is refused at its location. It is never silently ignored."""
 
 from __future__ import annotations
 
@@ -71,10 +71,10 @@ def test_the_advice_for_a_missing_self_can_be_pasted() -> None:
 @pytest.mark.parametrize("order", ["@{0}\n@{1}", "@{1}\n@{0}"])
 @pytest.mark.parametrize("wrapper", ["functools.cache", "functools.lru_cache(maxsize=9)", "typing.final"])
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_a_mark_beside_a_wrapper_that_changes_nothing_counts(
+def test_a_mark_works_together_with_a_transparent_wrapper(
     tmp_path: Path, order: str, wrapper: str, engine: str
 ) -> None:
-    """A cache gives the answers of what is inside."""
+    """A cache, for example, returns the same results as the function that it wraps."""
     marks = order.format("always", wrapper)
     made = declared(tmp_path, counter(f"{marks}\n{LOW}"))
     result = check(made.model, engine=engine, deadlock=False)  # type: ignore[arg-type]
@@ -102,7 +102,7 @@ class Made(Up):
 
 
 def test_a_decorator_of_the_spec_is_run(tmp_path: Path) -> None:
-    """With functools.wraps it keeps the mark, and its guard counts: without it 7 would be reached."""
+    """With functools.wraps the mark survives. The decorator's guard is what keeps the counter from reaching 7."""
     text = COUNTER + WRAPPED.format(name="while_small", wraps="@functools.wraps(function)")
     result = check(declared(tmp_path, text).model, deadlock=False)
     assert result["low"].holds
@@ -110,7 +110,7 @@ def test_a_decorator_of_the_spec_is_run(tmp_path: Path) -> None:
 
 
 def test_a_decorator_that_loses_the_mark_is_refused(tmp_path: Path) -> None:
-    """Python puts a function without a mark in the place of the action."""
+    """Without functools.wraps, an unmarked function replaces the action."""
     text = COUNTER + WRAPPED.format(name="while_small", wraps="")
     assert mistake(tmp_path, text) == ("model/lost-mark", "doubles")
 
@@ -125,13 +125,13 @@ def test_a_decorator_that_loses_the_mark_is_refused(tmp_path: Path) -> None:
         f"@sometimes\n{LOW}\nalso_low = low\ndef low(self) -> int:\n    return 3",
     ],
 )
-def test_a_name_may_be_there_twice_where_the_first_is_used(tmp_path: Path, body: str) -> None:
-    """Overloads, setters, conditions, and a definition that has another name by then."""
+def test_a_name_may_be_defined_twice_if_the_first_definition_is_used(tmp_path: Path, body: str) -> None:
+    """Examples are overloads, setters, conditional definitions, and a definition that was given another name."""
     declared(tmp_path, counter(body))
 
 
-def test_annotations_may_be_text_or_optional(tmp_path: Path) -> None:
-    """As in files that want to name a class before it is there."""
+def test_annotations_may_be_strings_or_optional(tmp_path: Path) -> None:
+    """Forward references are written as strings."""
     text = COUNTER.replace(
         "def falls(self, s: State) -> State | None", 'def falls(self, s: "State") -> Optional["State"]'
     )
@@ -168,7 +168,7 @@ class Made(Common[Bits]):
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_the_domain_of_a_parameter_takes_the_state_of_a_generic_model(tmp_path: Path, engine: str) -> None:
-    """Its type is a type parameter there, as in the action itself."""
+    """The domain annotates the state with a type parameter, as the action does."""
     file = tmp_path / "generic.py"
     file.write_text(GENERIC)
     result = check(instantiate(find(str(file))), engine=engine, deadlock=False)  # type: ignore[arg-type]

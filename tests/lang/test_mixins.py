@@ -1,4 +1,4 @@
-"""Properties that several models share, declared over a type parameter in place of their states."""
+"""Properties that several models share, declared with a type parameter for the state."""
 
 from __future__ import annotations
 
@@ -45,6 +45,5 @@ class Flip(Small[Bit]):
         return Bit(1 - s.count)
 
 
-def test_a_property_over_a_type_parameter_is_one_over_the_states_of_each_model() -> None:
-    """On both engines."""
+def test_a_generic_property_applies_to_the_state_of_each_model() -> None:
     assert [check(Flip(), engine=engine)["is_small"].holds for engine in ("python", "native")] == [True, True]

@@ -1,4 +1,4 @@
-"""Mistakes in node protocols that would make events or crashes do nothing: located errors."""
+"""Mistakes in a node protocol that would make events or crashes do nothing are errors with a location."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ BASES = "Cluster[Node, Server, Ping, Timer, Ask]"
     ],
 )  # fmt: skip
 def test_a_mistake_in_a_protocol_is_located(tmp_path: Path, old: str, new: str, code: str, at: str) -> None:
-    """The message points at the class, the handler or the field that is to change."""
+    """The message points at the class, handler or field that must change."""
     assert mistake(tmp_path, cluster(old, new)) == (code, at)
 
 
@@ -57,7 +57,7 @@ def test_a_mistake_in_a_protocol_is_located(tmp_path: Path, old: str, new: str, 
         ),
     ],
 )
-def test_what_is_no_mistake_is_accepted(tmp_path: Path, old: str, new: str) -> None:
-    """Marks that agree, more parameters than needed, a handler without self, a method that is there to be overridden."""
+def test_valid_protocols_are_accepted(tmp_path: Path, old: str, new: str) -> None:
+    """These have consistent marks, extra parameters, a handler without self, or a method meant to be overridden."""
     text = cluster(old, new).replace("    @always\n    def may_fire", "    def may_fire")
     assert check(declared(tmp_path, text).model, deadlock=False)["off"].holds is False

@@ -1,4 +1,4 @@
-"""What the source of a model shows is found out once, whatever its constants are."""
+"""The source of a model class is analysed once, regardless of its constants."""
 
 import pytest
 
@@ -38,8 +38,7 @@ class ElectingAgain(Electing):
     """The same, as a class of its own."""
 
 
-def test_each_class_is_looked_at_once() -> None:
-    """Other constants change nothing."""
+def test_each_class_is_analysed_once() -> None:
     seen: list[str] = []
 
     @once_per_class
@@ -53,7 +52,7 @@ def test_each_class_is_looked_at_once() -> None:
 
 
 def test_an_error_is_raised_each_time() -> None:
-    """It is no finding that could be remembered."""
+    """Exceptions are not cached."""
 
     @once_per_class
     def look(declaration: Declaration) -> str:
@@ -64,7 +63,7 @@ def test_an_error_is_raised_each_time() -> None:
             look(declare(Electing()))
 
 
-def test_choices_by_order_are_not_looked_for_at_every_check(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_search_for_order_dependent_choices_is_cached(monkeypatch: pytest.MonkeyPatch) -> None:
     """Only a class with a suspect is analysed again, because the types that may clear it depend on the constants."""
 
     @frozen

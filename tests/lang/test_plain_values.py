@@ -480,7 +480,7 @@ def test_a_probe_reads_the_class_once(forget_guesses: Any, monkeypatch: pytest.M
     assert len(calls) == 2
 
 
-def test_a_state_out_of_bounds_is_no_news_the_second_time() -> None:
+def test_a_state_out_of_bounds_widens_the_guesses_only_once() -> None:
     declaration = declare(Late())
     state = declaration.initial[0].function(declaration.model)
     declaration.widen(state)

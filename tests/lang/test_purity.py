@@ -1,4 +1,4 @@
-"""Functions that ask for the clock, chance or files: refused though two runs of them agree."""
+"""Functions that use the clock, randomness or files are refused, even if two runs of them agree."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ HELPER = "\ndef helper() -> int:\n    return int(time.time())\n"
         "hash",
     ],
 )
-def test_what_comes_from_outside_is_refused(tmp_path: Path, asked: str) -> None:
+def test_an_external_input_is_refused(tmp_path: Path, asked: str) -> None:
     """The message points at the expression."""
     call = f"{asked}.get('HOME')" if asked == "os.environ" else f"{asked}('x')"
     action = f"@action\ndef asks(self, s: State) -> State | None:\n    return State(3) if {call} else None"
@@ -51,13 +51,13 @@ def test_what_comes_from_outside_is_refused(tmp_path: Path, asked: str) -> None:
         ),
     ],
 )
-def test_what_a_method_calls_is_looked_at(tmp_path: Path, body: str, code: str) -> None:
-    """Helpers, domains and comprehensions too."""
+def test_code_that_a_method_calls_is_checked(tmp_path: Path, body: str, code: str) -> None:
+    """This includes helpers, domains and comprehensions."""
     assert mistake(tmp_path, counter(body)) == (code, "time.time")
 
 
-def test_functions_beside_the_model_and_handlers_are_looked_at(tmp_path: Path) -> None:
-    """The environment calls the handlers of a protocol."""
+def test_module_functions_and_handlers_are_checked(tmp_path: Path) -> None:
+    """Handlers count because the environment calls them."""
     made = (
         "\n@frozen\nclass Made(Up):\n    def may_fall(self, s: State) -> bool:\n        return helper() > 0\n"
     )
@@ -75,12 +75,12 @@ def test_functions_beside_the_model_and_handlers_are_looked_at(tmp_path: Path) -
         "@always\ndef low(self, s: State) -> bool:\n    id, hash = s.x, 3\n    return id >= 0 < hash",
     ],
 )
-def test_what_is_no_part_of_the_model_may_ask(tmp_path: Path, body: str) -> None:
-    """Helpers for people, a generator with a seed, and local names of built-in functions."""
+def test_harmless_uses_are_accepted(tmp_path: Path, body: str) -> None:
+    """These are debugging and drawing helpers, seeded generators, and locals that shadow built-in functions."""
     declared(tmp_path, counter(body))
 
 
-def test_a_field_is_no_function_of_its_name(tmp_path: Path) -> None:
-    """`s.x` has nothing to do with an `x` beside the model."""
+def test_a_field_is_not_confused_with_a_function_of_the_same_name(tmp_path: Path) -> None:
+    """`s.x` is unrelated to a module-level function `x`."""
     reads = "@always\ndef low(self, s: State) -> bool:\n    time.sleep(0)\n    return s.x not in BAD"
     declared(tmp_path, counter(reads) + "\n\nBAD = [-1]\n\ndef x() -> float:\n    return time.time()\n")

@@ -1,4 +1,4 @@
-"""Fields that a derived class sets anew, with and without their types."""
+"""Fields that a subclass overrides, with or without an annotation."""
 
 from __future__ import annotations
 
@@ -35,8 +35,8 @@ class First(Base):
     first = 1
 
 
-def test_an_inherited_field_gets_the_value_that_is_set_without_a_type() -> None:
-    """Also in what derives further; the field keeps its place if it can."""
+def test_an_inherited_field_can_get_a_default_without_an_annotation() -> None:
+    """Further subclasses inherit the default. The field keeps its position if possible."""
     assert Derived(1) == Derived(1, 3)
     assert (Further(1).second, Further(1, 7).second) == (3, 7)
     assert evolve(Derived(1), first=5) == Derived(5, 3)
@@ -49,16 +49,15 @@ def test_an_inherited_field_gets_the_value_that_is_set_without_a_type() -> None:
     "line", ["top = 5", "top: ClassVar[int] = 5", "top: Annotated[int, Between(0, 9)] = 5"]
 )
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_a_constant_of_a_variant_counts(tmp_path: Path, line: str, engine: str) -> None:
-    """The counter then goes further than the property allows."""
+def test_a_variant_can_override_a_constant(tmp_path: Path, line: str, engine: str) -> None:
+    """The counter then exceeds what the property allows."""
     low = "\n@always\ndef low(self, s: State) -> bool:\n    return s.x <= 3"
     made = declared(tmp_path, counter(line + low))
     assert {one.name: one.value for one in made.constants}["top"] == 5
     assert check(made.model, engine=engine)["low"].holds is False  # type: ignore[arg-type]
 
 
-def test_a_constant_of_the_environment_counts(tmp_path: Path) -> None:
-    """As one sets it for a cluster."""
+def test_a_cluster_can_override_a_constant_of_the_environment(tmp_path: Path) -> None:
     made = declared(tmp_path, cluster("    @always\n", "    requests = 0\n\n    @always\n"))
     assert {one.name: one.value for one in made.constants}["requests"] == 0
     assert check(made.model, deadlock=False)["off"].holds
@@ -83,11 +82,11 @@ def test_a_constant_of_the_environment_counts(tmp_path: Path) -> None:
     ],
 )
 def test_a_value_that_would_be_ignored_is_refused(tmp_path: Path, text: str, code: str, at: str) -> None:
-    """A method in place of a constant, a class without its decorator, and the decorator of attrs."""
+    """The cases are a method in place of a constant, a class without its decorator, and the decorator of attrs."""
     assert mistake(tmp_path, text) == (code, at)
 
 
 def test_a_variant_without_constants_needs_no_decorator(tmp_path: Path) -> None:
-    """It changes a method and nothing else."""
+    """This variant overrides only a method."""
     text = f"{COUNTER}\nclass Made(Up):\n    def may_fall(self, s: State) -> bool:\n        return False\n"
     assert declared(tmp_path, text).notes == ()

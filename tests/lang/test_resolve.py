@@ -1,4 +1,4 @@
-"""From annotations to finite types: every form, and every mistake with its code and place."""
+"""Resolving annotations to finite types: every supported form, and every error with its code and location."""
 
 from __future__ import annotations
 
@@ -185,7 +185,7 @@ class Sized(Model[State]):
 
 
 def resolve(hint: Any, **options: Any) -> FiniteType:
-    """The type of an annotation under the constants of `Sized()`."""
+    """Resolve an annotation with the constants of `Sized()`."""
     return resolver(Sized()).resolve(hint, Place("the field", lambda: HERE), **options)
 
 
@@ -259,8 +259,8 @@ def test_every_form_of_annotation(hint: Any, kind: FiniteType) -> None:
         (frozenset[int], SetType(IntType(None, None))),
     ],
 )
-def test_what_ranges_over_a_collection_needs_no_bounds(hint: Any, kind: FiniteType) -> None:
-    """The collection has them already."""
+def test_a_parameter_over_a_collection_needs_no_bounds(hint: Any, kind: FiniteType) -> None:
+    """The collection is already bounded."""
     assert resolve(hint, bounded=False) == kind
 
 
@@ -312,7 +312,7 @@ def test_a_bound_remembers_how_it_was_written() -> None:
     ],
 )
 def test_an_annotation_without_a_finite_meaning(hint: Any, code: str, words: str) -> None:
-    """The error has its code, its place, and says what to write instead."""
+    """The error has a code, a location and a remedy."""
     with pytest.raises(SpecError) as raised:
         resolve(hint)
     problem = raised.value.problem
@@ -328,7 +328,7 @@ def test_messages_do_not_name_the_enums_behind_strings_and_missing_keys() -> Non
 
 
 def place_of(pattern: str) -> tuple[int, str]:
-    """The line of this file, and its text, that a pattern matches first."""
+    """Return the number and text of the first line of this file that matches a pattern."""
     for number, line in enumerate(Path(__file__).read_text().splitlines(), 1):
         if re.search(pattern, line):
             return number, line
@@ -349,7 +349,7 @@ def place_of(pattern: str) -> tuple[int, str]:
     ],
 )  # fmt: skip
 def test_a_mistake_in_a_record_is_shown_in_the_record(hint: Any, code: str, line: str, carets: str) -> None:
-    """The place is that of the class or field that is wrong, not of who uses it."""
+    """The error points at the faulty class or field, not at the code that uses it."""
     with pytest.raises(SpecError) as raised:
         resolve(hint)
     problem = raised.value.problem

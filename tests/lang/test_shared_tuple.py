@@ -1,4 +1,4 @@
-"""A `SharedTuple` is a tuple in all that a protocol asks of a log, however many of them grow from one another."""
+"""A `SharedTuple` behaves like a tuple under all log operations, however many versions share its storage."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ steps = st.lists(
 
 
 def after(log: tuple[int, ...], kind: str, place: int, items: tuple[int, ...]) -> tuple[int, ...]:
-    """What a server does with its log: appends, cuts, and overwrites."""
+    """Apply a log operation: append, truncate or overwrite."""
     match kind:
         case "append":
             return log + items
@@ -34,8 +34,8 @@ def after(log: tuple[int, ...], kind: str, place: int, items: tuple[int, ...]) -
 
 
 @given(steps)
-def test_it_does_what_a_tuple_does(taken: Steps) -> None:
-    """Each step begins with any earlier value, which stays as it was."""
+def test_a_shared_tuple_behaves_like_a_tuple(taken: Steps) -> None:
+    """Each operation starts from any earlier version, which must stay unchanged."""
     logs: list[tuple[int, ...]] = [()]
     shared: list[SharedTuple[int]] = [SharedTuple()]
     for origin, kind, place, items in taken:

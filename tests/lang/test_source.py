@@ -1,4 +1,4 @@
-"""Where things stand in the source: files with tabs, letters of several bytes, nested classes."""
+"""Source locations, in files with tabs, multi-byte characters and nested classes."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def raises(n):
 
 @pytest.fixture
 def module(tmp_path: Path) -> Iterator[ModuleType]:
-    """A module of this text, with its file."""
+    """Import `TEXT` from a real file."""
     file = tmp_path / "odd_module.py"
     file.write_text(textwrap.dedent(TEXT), encoding="utf-8")
     spec = importlib.util.spec_from_file_location("odd_module", file)
@@ -60,13 +60,13 @@ def module(tmp_path: Path) -> Iterator[ModuleType]:
 
 
 def pointed_at(at: Any) -> str:
-    """The text that a location marks."""
+    """Return the text that a location covers."""
     line = Path(at.file).read_text(encoding="utf-8").splitlines()[at.line - 1]
     return line[at.column - 1 : at.end - 1]
 
 
 def test_classes_fields_and_functions_are_found(module: ModuleType) -> None:
-    """Columns count characters, whatever they take in bytes."""
+    """Columns count characters, not bytes."""
     cls: Any = vars(module)["Größe"]
     assert pointed_at(source.at_class(cls)) == "Größe"
     assert pointed_at(source.at_field(cls, "wert")) == "wert: bool"
@@ -79,21 +79,20 @@ def test_classes_fields_and_functions_are_found(module: ModuleType) -> None:
 
 
 def test_a_nested_class_is_found(module: ModuleType) -> None:
-    """By its qualified name."""
     assert pointed_at(source.at_class(module.Outer.Inner)) == "Inner"
     assert pointed_at(source.at_field(module.Outer.Inner, "field")) == "field: int = 3"
 
 
 @pytest.mark.parametrize(("n", "text"), [(5, "[1, 2][n]"), (0, "len(")])
-def test_the_place_of_an_exception_is_the_expression(module: ModuleType, n: int, text: str) -> None:
-    """The innermost in the file, with its columns; of several lines the first."""
+def test_an_exception_is_located_at_its_expression(module: ModuleType, n: int, text: str) -> None:
+    """The location is the innermost frame in the file. For a multi-line expression it is the first line."""
     with pytest.raises((IndexError, TypeError)) as raised:
         module.raises(n)
     assert pointed_at(source.at_raise(raised.value, lambda file: file == module.__file__)) == text
 
 
-def test_what_has_no_source_has_no_place() -> None:
-    """Built-in things and those made by `exec` are nowhere, and asking is no error."""
+def test_an_object_without_source_has_no_location() -> None:
+    """For built-ins and objects made by `exec`, the result is None and not an error."""
     scope: dict[str, Any] = {}
     exec("class Made:\n    x: int = 1\n    def f(self): return 1", scope)
     made = scope["Made"]
@@ -104,7 +103,7 @@ def test_what_has_no_source_has_no_place() -> None:
 
 
 def test_the_last_line_is_that_of_the_return_taken() -> None:
-    """Found by running the function once more."""
+    """The line is found by running the function again."""
 
     def function(n: int) -> str:
         if n > 1:

@@ -1,4 +1,4 @@
-"""Specs are told from Quorate's own code and from libraries, wherever modules are moved to."""
+"""Spec files are distinguished from Quorate's own code and from libraries, wherever their modules are."""
 
 import json
 from pathlib import Path
@@ -12,7 +12,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 
 def test_no_module_of_the_checker_counts_as_a_spec() -> None:
-    """Or a fault of ours, and the time that we take, would be blamed on somebody's model."""
+    """Otherwise Quorate's own bugs and running time would be blamed on the user's model."""
     ours = sorted((ROOT / "checker").rglob("*.py"))
     assert len(ours) > 100
     assert [file for file in ours if is_spec_file(str(file))] == []
@@ -27,8 +27,8 @@ def test_no_module_of_the_checker_counts_as_a_spec() -> None:
         "<attrs generated init x.Y>",
     ],
 )
-def test_libraries_and_generated_code_are_no_specs(file: str) -> None:
-    """Nobody can mend these."""
+def test_libraries_and_generated_code_are_not_specs(file: str) -> None:
+    """The user cannot fix these files."""
     assert not is_spec_file(file)
 
 
@@ -40,6 +40,6 @@ def test_libraries_and_generated_code_are_no_specs(file: str) -> None:
         "/usr/lib/python3/dist-packages/specs/consensus/raft/raft.py",
     ],
 )
-def test_specs_of_the_library_and_of_users_are(file: str) -> None:
-    """Installed or not."""
+def test_library_specs_and_user_files_are_specs(file: str) -> None:
+    """It does not matter whether they are installed."""
     assert is_spec_file(file)

@@ -1,4 +1,4 @@
-"""Who walks types meets each type inside them, once, outermost first."""
+"""A traversal of a type visits each nested type once, outermost first."""
 
 from enum import Enum
 
@@ -37,8 +37,8 @@ class Held:
 NODE, BOOL, SMALL, NONE = SortType(Node, 2), BoolType(), IntType(0, 3), NoneType()
 
 
-def test_each_type_that_holds_others_tells_them_in_order() -> None:
-    """Types of single values have no parts."""
+def test_a_composite_type_lists_its_parts_in_order() -> None:
+    """Scalar types have no parts."""
     assert direct_parts(RecordType(Held, (("first", BOOL), ("second", NODE)))) == (BOOL, NODE)
     assert direct_parts(UnionType((NONE, SMALL))) == (NONE, SMALL)
     assert direct_parts(TupleType((SMALL, BOOL))) == (SMALL, BOOL)
@@ -49,7 +49,7 @@ def test_each_type_that_holds_others_tells_them_in_order() -> None:
         assert direct_parts(single) == ()
 
 
-def test_a_type_that_several_share_comes_once() -> None:
+def test_a_shared_type_is_visited_once() -> None:
     """A type that doubles at each level has as many parts as levels, not as paths."""
     kind: TupleType = TupleType((NODE, NODE))
     for _ in range(60):

@@ -1,4 +1,4 @@
-"""The finite types: members against counts, and the faults of wrong values with the way to them."""
+"""Finite types: enumeration agrees with counting, and a wrong value is reported with its path."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ KINDS = st.recursive(LEAVES, _build, max_leaves=4)
 @given(KINDS)
 @settings(max_examples=300, deadline=None)
 def test_there_are_as_many_members_as_counted(kind: FiniteType) -> None:
-    """All members are different, each belongs to the type, and `count` knows how many there are."""
+    """The members are distinct, and each belongs to the type."""
     count = kind.count()
     assume(count <= 3000)
     members = list(kind.members())
@@ -93,7 +93,7 @@ def test_there_are_as_many_members_as_counted(kind: FiniteType) -> None:
 @given(KINDS)
 @settings(max_examples=100, deadline=None)
 def test_members_come_in_the_same_order_every_time(kind: FiniteType) -> None:
-    """The order is a function of the type."""
+    """The order depends only on the type."""
     assume(kind.count() <= 500)
     assert [order(m) for m in kind.members()] == [order(m) for m in kind.members()]
 
@@ -109,7 +109,7 @@ def test_members_come_in_the_same_order_every_time(kind: FiniteType) -> None:
         (MapType(SortType(Node, 64), BoolType()), 2**64),
     ],
 )
-def test_counting_does_not_list(kind: FiniteType, count: int) -> None:
+def test_counting_does_not_enumerate(kind: FiniteType, count: int) -> None:
     """Large types are counted by arithmetic."""
     assert kind.count() == count
 
@@ -118,7 +118,6 @@ def test_counting_does_not_list(kind: FiniteType, count: int) -> None:
     "kind", [IntType(None, 3), IntType(0, None), SeqType(BoolType(), None), BagType(BoolType(), None, None)]
 )
 def test_a_type_without_bounds_has_no_count(kind: FiniteType) -> None:
-    """It still knows which values belong to it."""
     with pytest.raises(OverflowError, match="unbounded"):
         kind.count()
 
@@ -156,7 +155,7 @@ def test_a_type_without_bounds_has_no_count(kind: FiniteType) -> None:
     ],
 )
 def test_the_fault_of_a_wrong_value(kind: FiniteType, value: Any, path: str, culprit: Any) -> None:
-    """A value of the wrong type is no mere bound; the path leads to the culprit inside."""
+    """A value of the wrong type is not reported as an exceeded bound. The path leads to the offending part."""
     fault = kind.fault(value)
     assert fault is not None
     assert (fault.path, fault.bound) == (path, None)
@@ -183,14 +182,14 @@ def test_the_fault_of_a_wrong_value(kind: FiniteType, value: Any, path: str, cul
     ],
 )
 def test_the_fault_of_a_value_beyond_a_bound(kind: FiniteType, value: Any, path: str, bound: str) -> None:
-    """A value of the right shape names the bound that it exceeds."""
+    """The value has the right shape, so the fault names the bound that it exceeds."""
     fault = kind.fault(value)
     assert fault is not None
     assert (fault.path, fault.bound) == (path, bound)
 
 
 def test_the_fault_in_a_set_does_not_depend_on_hashes() -> None:
-    """Of several faulty members the first in canonical order is told."""
+    """If several members are faulty, the first in canonical order is reported."""
     fault = SetType(DIGIT).fault(frozenset({9, 1, 8, 7, 2**61}))
     assert fault == Fault("{}", 7, "0..3", "0..3")
     bag = BagType(DIGIT, None, 1).fault(Bag([3, 3, 2, 2, 1]))
@@ -221,13 +220,12 @@ def test_a_map_that_lacks_keys_names_them() -> None:
         (BagType(NODES, None, 2), "bag of Node"),
     ],
 )
-def test_types_print_for_readers(kind: FiniteType, text: str) -> None:
-    """The name of a type as messages use it."""
+def test_types_have_readable_names(kind: FiniteType, text: str) -> None:
+    """Error messages use these names."""
     assert str(kind) == text
 
 
 def test_a_union_knows_which_option_a_value_belongs_to() -> None:
-    """Values of different options differ."""
     union = UnionType((ENTRY, DIGIT, NoneType()))
     assert union.option_of(Entry(1, Node(1))) is ENTRY
     assert union.option_of(2) is DIGIT

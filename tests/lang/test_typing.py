@@ -1,4 +1,4 @@
-"""A strict type checker refuses wrong specs, at exactly the wrong lines."""
+"""A strict type checker rejects wrong specs at exactly the wrong lines."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ WRONG = Path(__file__).parent / "typing" / "wrong_spec.py"
 
 
 def test_every_wrong_line_is_refused_and_no_other() -> None:
-    """Misspelt fields, wrong types, predicates that are none: each is an error in the editor."""
+    """Misspelt fields, wrong types and non-boolean predicates all show up as errors in an editor."""
     lines = WRONG.read_text().splitlines()
     marked = {number for number, line in enumerate(lines, 1) if line.endswith("# error")}
     output, trouble, _ = api.run(
@@ -27,7 +27,7 @@ def test_every_wrong_line_is_refused_and_no_other() -> None:
 
 
 def test_the_specs_themselves_are_accepted() -> None:
-    """The plainest spec is clean under the strictest settings."""
+    """A simple spec passes with the strictest settings."""
     spec = ROOT / "specs" / "transactions" / "two_phase_commit.py"
     output, _, status = api.run(["--strict", "--config-file", str(ROOT / "pyproject.toml"), str(spec)])
     assert (status, output) == (0, "Success: no issues found in 1 source file\n")

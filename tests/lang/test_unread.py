@@ -1,4 +1,4 @@
-"""Notes about names that nothing reads: each names the culprit, and specs without one have none."""
+"""Notes about unused names: each identifies the name, and a spec without unused names gets none."""
 
 from __future__ import annotations
 
@@ -50,8 +50,8 @@ PROPERTY = "looks like a property, and nothing calls it: is @always missing?"
         ),
     ],
 )
-def test_a_name_that_nothing_reads_is_noted(tmp_path: Path, body: str, note: str) -> None:
-    """One note, which says what must have been meant."""
+def test_an_unused_name_gets_a_note(tmp_path: Path, body: str, note: str) -> None:
+    """The note suggests what was probably meant."""
     assert declared(tmp_path, counter(body)).notes == (note,)
 
 
@@ -68,8 +68,8 @@ def test_a_name_that_nothing_reads_is_noted(tmp_path: Path, body: str, note: str
         "falls = None",
     ],
 )
-def test_what_something_reads_has_no_note(tmp_path: Path, body: str) -> None:
-    """Overrides, helpers, domains, predicates in formulas, and what a variant removes."""
+def test_a_used_name_gets_no_note(tmp_path: Path, body: str) -> None:
+    """This covers overrides, helpers, domains, predicates in formulas, and names that a variant removes."""
     assert declared(tmp_path, counter(body)).notes == ()
 
 
@@ -88,7 +88,7 @@ class Made(Up):
 """
 
 
-def test_what_stands_beside_the_model_is_noted(tmp_path: Path) -> None:
+def test_an_unused_function_outside_the_model_gets_a_note(tmp_path: Path) -> None:
     """A predicate that nothing calls was probably meant to be a property."""
     assert declared(tmp_path, COUNTER + BESIDE).notes == (
         "`is_high` looks like a property outside of any class, and nothing calls it: move it into the model",
@@ -124,8 +124,8 @@ class Made(Model[Holding]):
 """
 
 
-def test_classes_of_values_are_looked_at_deep_inside(tmp_path: Path) -> None:
-    """Two names of one member, and a value without a type: neither is what it looks like."""
+def test_nested_value_classes_are_inspected(tmp_path: Path) -> None:
+    """Enum aliases and attributes without an annotation both get a note."""
     assert declared(tmp_path, COUNTER + VALUES).notes == (
         "`owner` of `Holder` has no type, so it is not a field and is always None: write owner: ... = None, or "
         "owner: ClassVar[...] if that is meant",
@@ -133,16 +133,16 @@ def test_classes_of_values_are_looked_at_deep_inside(tmp_path: Path) -> None:
     )
 
 
-def test_a_model_that_a_later_one_hides_is_noted(tmp_path: Path) -> None:
-    """After copying a class and not renaming the copy."""
+def test_a_shadowed_model_gets_a_note(tmp_path: Path) -> None:
+    """This happens if a class is copied and the copy is not renamed."""
     made = "\n@frozen\nclass Made(Up):\n    pass\n"
     (note,) = declared(tmp_path, COUNTER + made + made).notes
     assert note.startswith("`Made` is defined in line ")
     assert declared(tmp_path, COUNTER + made + made.replace("(Up)", "(Made)")).notes == ()
 
 
-def test_a_base_in_a_file_of_its_own_is_looked_at(tmp_path: Path) -> None:
-    """Unless another file beside it reads the name."""
+def test_a_base_class_in_another_file_is_inspected(tmp_path: Path) -> None:
+    """There is no note if a third file in the same folder uses the name."""
     forgotten = "\n    def low(self, s: State) -> bool:\n        return s.x <= 2\n"
     (tmp_path / "quorate_test_base.py").write_text(COUNTER + forgotten)
     text = (
@@ -170,14 +170,13 @@ def test_a_base_in_a_file_of_its_own_is_looked_at(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_a_slip_in_a_node_protocol_is_noted(tmp_path: Path, old: str, new: str, note: str) -> None:
-    """It would make events do nothing, or say nothing."""
+def test_a_mistake_in_a_node_protocol_gets_a_note(tmp_path: Path, old: str, new: str, note: str) -> None:
+    """Without the note, the mistake would silently have no effect."""
     assert declared(tmp_path, cluster()).notes == ()
     assert declared(tmp_path, cluster(old, new)).notes == (note,)
 
 
 def test_messages_without_a_handler_are_noted(tmp_path: Path) -> None:
-    """As after the handler was taken out."""
     text = cluster()
     start, end = text.index("    def receive("), text.index("    def timeout(")
     (note,) = declared(tmp_path, text[:start] + text[end:]).notes

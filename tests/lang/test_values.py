@@ -1,4 +1,4 @@
-"""Maps, bags and sorts: the laws of dict and Counter, immutability, canonical order, copies."""
+"""Maps, bags and sorts: agreement with dict and Counter, immutability, canonical order and copying."""
 
 from __future__ import annotations
 
@@ -66,8 +66,8 @@ VALUES = st.recursive(
 
 
 @given(TABLES)
-def test_a_map_holds_what_the_dict_holds(table: dict[int, int]) -> None:
-    """Lookup, membership, length, and content are those of the dict."""
+def test_a_map_agrees_with_a_dict(table: dict[int, int]) -> None:
+    """They agree on lookup, membership, length and content."""
     made = Map(table)
     assert made.as_dict() == table
     assert len(made) == len(table)
@@ -80,8 +80,8 @@ def test_a_map_holds_what_the_dict_holds(table: dict[int, int]) -> None:
 
 
 @given(TABLES, KEYS, st.integers())
-def test_setting_a_key_is_setting_it_in_a_copy(table: dict[int, int], key: int, value: int) -> None:
-    """The old map stays as it was; a key that is not there cannot be set."""
+def test_setting_a_key_returns_a_copy(table: dict[int, int], key: int, value: int) -> None:
+    """The old map is unchanged. A missing key cannot be set."""
     made = Map(table)
     if key in table:
         assert made.set(key, value).as_dict() == {**table, key: value}
@@ -102,8 +102,8 @@ def test_equal_maps_have_equal_hashes(one: dict[int, int], other: dict[int, int]
 
 
 @given(TABLES, st.randoms())
-def test_a_map_does_not_depend_on_the_order_of_its_making(table: dict[int, int], chance: Any) -> None:
-    """Iteration is in the canonical order of the keys, however the map was made."""
+def test_a_map_does_not_depend_on_insertion_order(table: dict[int, int], chance: Any) -> None:
+    """Iteration follows the canonical order of the keys."""
     pairs = list(table.items())
     chance.shuffle(pairs)
     made = Map(pairs)
@@ -115,13 +115,13 @@ def test_a_map_does_not_depend_on_the_order_of_its_making(table: dict[int, int],
 
 @given(TABLES)
 def test_mapping_and_filling(table: dict[int, int]) -> None:
-    """`map` changes values and keeps keys; `fill` gives every key the same."""
+    """`map` changes the values and keeps the keys. `fill` gives every key the same value."""
     assert Map(table).map(lambda n: -n).as_dict() == {key: -value for key, value in table.items()}
     assert Map.fill(table, None).as_dict() == dict.fromkeys(table)
 
 
-def test_a_map_over_truth_values_is_not_one_over_numbers() -> None:
-    """False == 0, yet the keys of each map are of its own type, whichever was made first."""
+def test_boolean_keys_are_not_confused_with_integer_keys() -> None:
+    """Although False == 0, each map keeps keys of its own type, whichever was created first."""
     numbers = Map({0: "a", 1: "b"})
     truths = Map({False: "a", True: "b"})
     pairs = Map({(0, 1): "a"}), Map({(False, True): "a"})
@@ -135,7 +135,7 @@ def test_a_map_over_truth_values_is_not_one_over_numbers() -> None:
 
 @given(MEMBERS)
 def test_a_bag_counts_as_a_counter_does(members: list[int]) -> None:
-    """Copies, different members and the total."""
+    """They agree on the counts, the distinct members and the total."""
     bag, counter = Bag(members), Counter(members)
     assert dict(bag.items()) == dict(counter)
     assert bag.total() == counter.total()
@@ -147,7 +147,7 @@ def test_a_bag_counts_as_a_counter_does(members: list[int]) -> None:
 
 @given(MEMBERS, MEMBERS)
 def test_adding_and_subtracting_bags(one: list[int], other: list[int]) -> None:
-    """Sum and difference are those of counters, and equality is too."""
+    """Sum, difference and equality agree with Counter."""
     assert dict((Bag(one) + Bag(other)).items()) == dict(Counter(one) + Counter(other))
     assert dict((Bag(one) - Bag(other)).items()) == dict(Counter(one) - Counter(other))
     assert (Bag(one) == Bag(other)) == (Counter(one) == Counter(other))
@@ -157,7 +157,7 @@ def test_adding_and_subtracting_bags(one: list[int], other: list[int]) -> None:
 
 @given(MEMBERS, KEYS, st.integers(0, 3))
 def test_adding_and_removing_copies(members: list[int], member: int, copies: int) -> None:
-    """Removing undoes adding; more than there are cannot be removed."""
+    """Removing undoes adding. Removing more copies than the bag has is an error."""
     bag = Bag(members)
     assert bag.add(member, copies)[member] == bag[member] + copies
     assert bag.add(member, copies).remove(member, copies) == bag
@@ -167,7 +167,7 @@ def test_adding_and_removing_copies(members: list[int], member: int, copies: int
 
 
 def test_a_bag_has_no_negative_counts() -> None:
-    """Neither when made nor when added to."""
+    """Both construction and adding reject them."""
     with pytest.raises(ValueError, match="negative number of copies"):
         Bag.of_counts({1: -1})
     with pytest.raises(ValueError, match="negative number of copies"):
@@ -179,7 +179,7 @@ def test_a_bag_has_no_negative_counts() -> None:
 
 
 def test_a_member_of_a_sort_is_always_the_same_object() -> None:
-    """Equal exactly when it is the same member of the same sort."""
+    """Two members are equal exactly if they have the same sort and number."""
     assert Node(1) is Node(1)
     assert Node(1) != Node(2)
     assert Node(1) != Server(1)
@@ -189,19 +189,18 @@ def test_a_member_of_a_sort_is_always_the_same_object() -> None:
 
 @pytest.mark.parametrize("number", [0, -1, True, "1", 1.0])
 def test_members_count_from_one(number: Any) -> None:
-    """Nothing else is a member."""
     with pytest.raises(ValueError, match="numbered from 1"):
         type("Fresh", (Sort,), {})(number)
 
 
-def test_the_sort_of_all_sorts_has_no_members() -> None:
-    """Only derived classes have."""
+def test_the_base_class_of_sorts_has_no_members() -> None:
+    """Only its subclasses have members."""
     with pytest.raises(ValueError, match="numbered from 1"):
         Sort(1)
 
 
 def test_members_have_no_order() -> None:
-    """No spec can depend on which member is which."""
+    """This keeps a spec from depending on which member is which."""
     with pytest.raises(TypeError):
         Node(1) < Node(2)  # type: ignore[operator]  # noqa: B015
 
@@ -211,7 +210,7 @@ def test_members_have_no_order() -> None:
 
 @pytest.mark.parametrize("value", [Node(1), Map({1: 2}), Bag([1]), Entry(1, Colour.RED)])
 def test_values_cannot_be_changed(value: Any) -> None:
-    """No attribute can be set, known or new, and no item."""
+    """Neither attributes, whether existing or new, nor items can be assigned."""
     for name in ("number", "term", "colour", "fresh"):
         with pytest.raises(AttributeError):
             setattr(value, name, 5)
@@ -220,8 +219,8 @@ def test_values_cannot_be_changed(value: Any) -> None:
 
 
 @pytest.mark.parametrize("collection", [Map({1: 2}), Bag([1])])
-def test_what_a_collection_gives_away_does_not_change_it(collection: Any) -> None:
-    """`items()` and `as_dict()` are copies."""
+def test_changing_an_exported_view_does_not_change_the_collection(collection: Any) -> None:
+    """`items()` and `as_dict()` return copies."""
     before = hash(collection)
     dict(collection.items()).clear()
     if isinstance(collection, Map):
@@ -235,7 +234,7 @@ def test_what_a_collection_gives_away_does_not_change_it(collection: Any) -> Non
 
 @given(VALUES)
 def test_copies_are_equal_and_hash_alike(value: Any) -> None:
-    """Copied, deeply copied or pickled and back: the same value."""
+    """This holds for shallow copies, deep copies and pickles."""
     for other in (copy.copy(value), copy.deepcopy(value), pickle.loads(pickle.dumps(value))):
         assert other == value
         assert hash(other) == hash(value)
@@ -243,7 +242,7 @@ def test_copies_are_equal_and_hash_alike(value: Any) -> None:
 
 
 def test_a_sort_survives_copies_as_the_same_object() -> None:
-    """Identity is all that a sort has."""
+    """Members of a sort are compared by identity."""
     assert copy.deepcopy(Node(2)) is Node(2)
     assert pickle.loads(pickle.dumps(Node(2))) is Node(2)
 
@@ -272,7 +271,7 @@ def test_pickles_do_not_carry_hashes_of_another_process() -> None:
 
 @given(st.lists(VALUES, max_size=5), st.randoms())
 def test_the_canonical_order_is_total(values: list[Any], chance: Any) -> None:
-    """Any values can be sorted, and the outcome does not depend on where they stood before."""
+    """Any values can be sorted, and the result does not depend on their initial order."""
     shuffled = list(values)
     chance.shuffle(shuffled)
     keys = [order(value) for value in sorted(values, key=order)]
@@ -280,13 +279,13 @@ def test_the_canonical_order_is_total(values: list[Any], chance: Any) -> None:
 
 
 @given(VALUES, VALUES)
-def test_the_canonical_order_tells_values_apart(one: Any, other: Any) -> None:
-    """Values are equal exactly when they stand at the same place."""
+def test_the_canonical_order_distinguishes_unequal_values(one: Any, other: Any) -> None:
+    """Two values have the same sort key exactly if they are equal."""
     assert (one == other) == (order(one) == order(other))
 
 
-def test_the_canonical_order_of_each_kind() -> None:
-    """Numbers by size, sorts by number, members of an Enum as they were defined."""
+def test_the_canonical_order_of_each_type() -> None:
+    """Numbers sort by value, members of a sort by number, and members of an Enum in definition order."""
     assert sorted_members(frozenset({3, -1, 2})) == (-1, 2, 3)
     assert sorted_members(frozenset({Node(2), Node(1)})) == (Node(1), Node(2))
     assert sorted_members(frozenset(Colour)) == (Colour.RED, Colour.GREEN, Colour.BLUE)
@@ -297,7 +296,7 @@ def test_the_canonical_order_of_each_kind() -> None:
 
 
 def test_evolve_changes_a_copy() -> None:
-    """Other fields stay; a wrong name is told with the nearest one."""
+    """Other fields are unchanged. A misspelt field name gets a suggestion."""
     entry = Entry(1, Colour.RED)
     assert evolve(entry, term=2) == Entry(2, Colour.RED)
     assert entry == Entry(1, Colour.RED)
@@ -315,16 +314,16 @@ class Odd:
     _hidden: int
 
 
-def test_evolve_knows_any_field_by_the_name_that_the_constructor_takes() -> None:
-    """No name of a field is in its way."""
+def test_evolve_accepts_every_name_that_the_constructor_takes() -> None:
+    """No field name clashes with a parameter of `evolve` itself."""
     odd = Odd(1, 2, 3, 4)
     assert evolve(odd, record=5) == Odd(5, 2, 3, 4)
     assert evolve(odd, cls=5, same=6) == Odd(1, 5, 6, 4)
     assert evolve(odd, hidden=5) == Odd(1, 2, 3, 5)
 
 
-def test_evolve_knows_fields_that_are_given_by_keyword() -> None:
-    """The constructor takes them after the others, and so in another order."""
+def test_evolve_handles_keyword_only_fields() -> None:
+    """The constructor takes them last, which differs from the order of the fields."""
 
     @attrs.frozen
     class Mixed:
@@ -335,7 +334,7 @@ def test_evolve_knows_fields_that_are_given_by_keyword() -> None:
 
 
 def test_subsets_majorities_and_maps() -> None:
-    """All of them, or those of one size."""
+    """Subsets can be restricted to one size."""
     nodes = {Node(1), Node(2), Node(3)}
     assert len(subsets(nodes)) == 8
     assert subsets([1, 2, 2], 1) == {frozenset({1}), frozenset({2})}
@@ -346,8 +345,8 @@ def test_subsets_majorities_and_maps() -> None:
     assert maps([], "ab") == {Map()}
 
 
-def test_two_classes_of_one_name_are_told_apart() -> None:
-    """Records, sorts and enums that are called alike and hold the same have different keys."""
+def test_two_classes_with_the_same_name_are_distinguished() -> None:
+    """Records, sorts and enums with the same name and content have different sort keys."""
 
     class Other:
         """Another place for the names."""

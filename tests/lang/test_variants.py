@@ -1,4 +1,4 @@
-"""Marks that a spec gives for the library and for the table of assumptions."""
+"""The marks that identify variants in the library and assumptions in a spec."""
 
 from __future__ import annotations
 
@@ -47,24 +47,22 @@ class Smaller(Sketch):
 
 
 def entry(cls: type[Model[Any]]) -> Entry:
-    """As in the library."""
+    """Return a library entry for a class."""
     return Entry("", cls, "", varies(cls))
 
 
 def test_a_variant_names_its_original_though_it_derives_from_something_else() -> None:
-    """What derives from the variant is a variant of that one."""
+    """A subclass of the variant is in turn a variant of that variant."""
     assert varies(Sketch) is TransactionCommit
     assert varies(Smaller) is Sketch
     assert varies(Lamp) is None
 
 
-def test_what_is_there_to_fail_says_so_first() -> None:
-    """A variant that is no mistake does not begin with it."""
+def test_only_a_variant_described_as_broken_counts_as_broken() -> None:
     assert [entry(cls).broken for cls in (Lamp, Sketch, Smaller)] == [False, True, False]
 
 
-def test_an_assumption_bounds_nothing() -> None:
-    """The constant has the type that it has without the mark."""
+def test_marking_a_constant_as_an_assumption_does_not_change_its_type() -> None:
     (constant,) = declare(Lamp()).constants
     assert (constant.name, constant.value) == ("broken", False)
     assert declare(Lamp(broken=True)).constants[0].value is True

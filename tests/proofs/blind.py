@@ -1,4 +1,4 @@
-"""Proofs whose search sees the initial states alone: whatever is said beyond them is said by formulas."""
+"""Proofs whose search sees only the initial states, so that every other result comes from the formulas."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def prove_blindly(
     seed: int = 0,
     query_timeout_s: float | None = None,
 ) -> Result:
-    """What `prove` says without the help of a search."""
+    """Run `prove` without the help of a search."""
     initial = CheckOptions(budget=Budget(max_states=1), keep_going=True, engine="python", symmetry=False)
     declaration = declare(model)
     chosen = select(declaration, properties, deadlock)

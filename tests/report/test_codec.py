@@ -1,4 +1,4 @@
-"""Values as JSON and ITF and back, for every kind of type; what is no value is refused with its path."""
+"""Values of every type survive a round trip through JSON and ITF. Invalid data is refused with its path."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ LEAVES = [BoolType(), INT, EnumType(Colour), SortType(Node, 3), NoneType()]
 
 
 def extended(inner):
-    """Types made of other types."""
+    """Return a strategy for composite types."""
     few = st.sampled_from([BoolType(), EnumType(Colour), SortType(Node, 3)])
     return st.one_of(
         st.builds(lambda a, b: RecordType(Ask, (("term", a), ("to", b))), inner, inner),
@@ -89,7 +89,7 @@ TYPES = st.recursive(st.sampled_from(LEAVES), extended, max_leaves=5)
 
 
 def values(kind):
-    """The values of a type."""
+    """Return a strategy for the values of a type."""
     match kind:
         case BoolType():
             return st.booleans()
@@ -121,7 +121,7 @@ TYPED = TYPES.flatmap(lambda kind: st.tuples(st.just(kind), values(kind)))
 
 
 @given(TYPED, st.booleans())
-def test_what_is_written_is_read_back(typed, itf):
+def test_values_survive_a_round_trip(typed, itf):
     kind, value = typed
     through_json = json.loads(json.dumps(encode(value, kind, itf=itf)))
     found = decode(through_json, kind)
@@ -208,7 +208,7 @@ REFUSED = [
 
 
 @pytest.mark.parametrize(("data", "kind", "code", "named"), REFUSED)
-def test_what_is_no_value_is_refused_with_its_path(data, kind, code, named):
+def test_invalid_data_is_refused_with_its_path(data, kind, code, named):
     with pytest.raises(CallError) as raised:
         decode(data, kind, "x")
     assert raised.value.problem.code == code

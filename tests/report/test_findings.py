@@ -1,4 +1,4 @@
-"""Findings in the formats of other programs: what these read, with nothing of a user's text taken for markup."""
+"""Findings as SARIF, annotations, Markdown and JUnit. The user's text is never interpreted as markup."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def test_an_annotation_is_one_line_whatever_the_text_holds():
     assert text == "::error file=a%2Cb.py,line=3,title=a%2Cb%3A p%3Aq::100 %25%0D%0A::error::x\n"
 
 
-def test_an_annotation_without_a_place_in_the_checkout_names_no_file():
+def test_an_annotation_outside_the_checkout_names_no_file():
     assert github.render([Finding("s", "p", "warning", "unknown", "m")]) == "::warning title=s%3A p::m\n"
 
 

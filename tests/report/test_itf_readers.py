@@ -1,6 +1,6 @@
-"""Traces in ITF are read by the libraries that others read ITF with.
+"""Third-party ITF libraries can read our traces.
 
-The package for Python is needed for the tests.  The crate for Rust is built in a folder that vanishes, where cargo can do that.
+The Python package is a test dependency. The Rust crate is built in a temporary folder, if cargo can build it.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ def test_every_option_of_a_union_is_a_class_for_python(value: object, kind: Unio
 
 @pytest.fixture(scope="module")
 def trace(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A counterexample with options, records of several kinds, sets and maps."""
+    """Return a counterexample with options, several record types, sets and maps."""
     file = tmp_path_factory.mktemp("itf") / "paxos.itf.json"
     CliRunner().invoke(group, ["check", "paxos-ignores-promise", "--trace", str(file)])
     return file
@@ -85,8 +85,8 @@ def test_python_reads_a_trace(trace: Path) -> None:
     assert {type(message).__name__ for message in read.states[-1].values["msgs"]} >= {"OneA", "OneB"}
 
 
-def test_meta_data_are_text_but_for_the_index(trace: Path) -> None:
-    """Readers with types take nothing else."""
+def test_metadata_are_strings_except_for_the_index(trace: Path) -> None:
+    """Typed readers accept nothing else."""
     data = json.loads(trace.read_text())
     given = [data["#meta"], *(state["#meta"] for state in data["states"])]
     assert all(isinstance(value, str) for about in given for name, value in about.items() if name != "index")

@@ -1,6 +1,6 @@
-"""JUnit reports: the form that Jenkins' xUnit plugin accepts, and what GitLab and viewers of GitHub's show of them.
+"""JUnit reports are accepted by Jenkins' xUnit plugin, and display well in GitLab and in GitHub's viewers.
 
-`ELEMENTS` says in a few lines what the plugin's schema, junit-10.xsd, allows of the elements that we write.
+`ELEMENTS` summarises what the plugin's schema, junit-10.xsd, allows for the elements that we write.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ ELEMENTS: dict[str, tuple[set[str], set[str], set[str]]] = {
 
 
 def refusals(element: ET.Element) -> list[str]:
-    """What the plugin would refuse."""
+    """Return the schema violations that the plugin would reject."""
     may, must, within = ELEMENTS[element.tag]
     found = [f"{element.tag} has {name}" for name in sorted(set(element.attrib) - may)]
     found += [f"{element.tag} lacks {name}" for name in sorted(must - set(element.attrib))]
@@ -50,18 +50,18 @@ def refusals(element: ET.Element) -> list[str]:
 
 
 def suites_of(result: Result, exit_code: int | None = None) -> ET.Element:
-    """The report, read as viewers read it."""
+    """Render a result as JUnit and parse it."""
     return ET.fromstring(junit.render(result, exit_code).encode())
 
 
 def counter(**constants: object) -> Result:
-    """The counter with these constants, checked by CPython."""
+    """Check the counter with these constants on the Python engine."""
     return check(find(f"{SPECS / 'counter.py'}")(**constants), engine="python")
 
 
 @pytest.fixture(scope="module")
 def results() -> dict[str, Result]:
-    """A report of each kind."""
+    """One result of each kind."""
     small = TwoPhaseCommit(rms=2)
     return {
         "holds": check(small),
@@ -78,13 +78,13 @@ def results() -> dict[str, Result]:
 def test_the_plugin_of_jenkins_accepts_every_report(
     results: dict[str, Result], exit_code: int | None
 ) -> None:
-    """One attribute too many, and it refuses the whole file."""
+    """A single unknown attribute makes the plugin reject the whole file."""
     refused = {kind: refusals(suites_of(result, exit_code)) for kind, result in results.items()}
     assert refused == {kind: [] for kind in results}
 
 
 def test_one_violation_is_one_failure_and_nothing_else_is_red() -> None:
-    """What the violation left open is skipped, with the reason: neither red nor green."""
+    """Properties that the violation left undecided are marked as skipped, with the reason."""
     suites = suites_of(counter(jump=5))
     cases = {str(case.get("name")).partition(" ")[0]: case for case in suites.iter("testcase")}
     become = {name: [part.tag for part in case] for name, case in cases.items()}
@@ -101,8 +101,8 @@ def test_one_violation_is_one_failure_and_nothing_else_is_red() -> None:
     assert "--keep-going" in said
 
 
-def test_without_a_violation_what_is_open_is_an_error() -> None:
-    """A build must not go green on a property that nobody has settled."""
+def test_without_a_violation_an_undecided_property_is_an_error() -> None:
+    """A build must not pass while a property is undecided."""
     suites = suites_of(check(TwoPhaseCommit(rms=2), max_states=9, temporal=False))
     assert int(suites.attrib["errors"]) > 0
     assert not list(suites.iter("skipped"))
@@ -117,7 +117,7 @@ def test_the_reason_is_in_the_text_too(results: dict[str, Result]) -> None:
 
 
 def test_two_instances_of_one_spec_are_two_tests() -> None:
-    """GitLab takes tests of one name and class for one, and drops the others."""
+    """GitLab merges tests with the same name and class, and drops all but one."""
 
     def named(result: Result) -> set[tuple[str | None, str | None]]:
         return {(case.get("classname"), case.get("name")) for case in suites_of(result).iter("testcase")}
@@ -128,7 +128,7 @@ def test_two_instances_of_one_spec_are_two_tests() -> None:
 
 
 def test_a_failure_says_where_its_property_is_defined(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As a path from the root of a checkout; viewers make a link of it."""
+    """The path is relative to the root of the checkout, so that viewers can link to it."""
     monkeypatch.chdir(SPECS.parent)
     (suite,) = suites_of(counter(jump=5))
     assert suite.get("file") == "specs/counter.py"
@@ -140,7 +140,7 @@ def test_a_failure_says_where_its_property_is_defined(monkeypatch: pytest.Monkey
 
 
 def test_any_text_is_valid_xml() -> None:
-    """Control characters, halves of characters, the end of a CDATA section, markup, and other alphabets."""
+    """The text has control characters, lone surrogates, a CDATA terminator, markup and other alphabets."""
     wild = "a\x00\x1b[31m\x85\ud800\ufffe ]]> <b> & \" ' é → 状態 𝛌"
     plain = "a??[31m??? ]]> <b> & \" ' é → 状態 𝛌"
     found = counter(jump=5)

@@ -35,7 +35,7 @@ def draw(trace, width, **options):
 
 
 def trace(*events):
-    """A trace of these events, one for each step."""
+    """Return a trace with one step for each event."""
     steps = [Step(None, (), State(Node.A))]
     steps += [Step("acts", (("node", Node.B),), State(Node.A), event) for event in events]
     return Trace("behaviour", tuple(steps), STATE, tuple(Node))
@@ -62,7 +62,7 @@ def test_arrows_lead_from_the_sender_to_the_receiver():
 
 
 def stated(*events):
-    """The same, where a hint tells what each node holds: its role, and a log that grows with each step."""
+    """Like `trace`, with a summary of each node: its role, and a log that grows with each step."""
     plain = trace(*events)
     steps = tuple(
         evolve(
@@ -102,13 +102,13 @@ def test_a_mark_follows_its_step_or_gets_a_line():
     assert draw(steps, 36, mark=(1, "impossible before"))[-2] == "   ── step 1: impossible before"
 
 
-def test_a_message_that_was_long_under_way_says_from_which_step_it_is():
+def test_a_delayed_message_shows_the_step_that_sent_it():
     events = (Event(Node.A, "asks"), Event(Node.B, "ask", Node.A, 1), Event(Node.C, "ask", Node.A, 1))
     lines = draw(trace(*events, Event(Node.B, "old", Node.A, 0)), 80)
     assert [line[14:] for line in lines[2:]] == ["ask", "ask (from 1)", "old (from the start)"]
 
 
-def test_a_rule_stands_after_the_decisive_step():
+def test_a_horizontal_rule_follows_the_decisive_step():
     late = evolve(trace(Event(Node.A, "asks"), Event(Node.B, "errs")), decisive=Decisive(1, "it", "it waits"))
     assert draw(late, 80)[2] == "   ── point of no return at step 1: it waits"
 
@@ -121,11 +121,11 @@ def test_a_long_label_wraps_and_is_not_cut():
     assert lines[2].startswith("   │   │   │ ")
 
 
-def test_what_happens_outside_the_lanes_says_where():
+def test_an_event_outside_the_lanes_names_its_actor():
     assert draw(trace(Event("client", "asks")), 80)[1].endswith("'client': asks")
 
 
-def test_what_belongs_to_no_lane_is_a_label_alone():
+def test_an_event_without_a_lane_shows_only_its_label():
     assert draw(trace(Event(None, "a tick")), 80)[1] == "1  │   │   │  a tick"
 
 
@@ -139,13 +139,13 @@ def test_too_many_lanes_for_the_width_give_a_list():
 
 
 def test_values_in_a_label_look_as_they_do_everywhere_else():
-    """Members of an Enum by their names, also inside a message."""
+    """Members of an Enum are shown by name, also inside a message."""
     assert format_label((State(Node.A), " (lost: to C)")) == "State(A) (lost: to C)"
     assert format_label("starts") == "starts"
 
 
-def test_a_verdict_stands_where_the_model_fails_to_draw_its_trace(request):
-    """The steps are shown as they are, and a note says what went wrong, and where."""
+def test_the_verdict_survives_an_error_in_a_drawing_hint(request):
+    """The steps are shown without the hint, and a note says what went wrong and where."""
     ping_pong = find(str(request.config.rootpath / "tests/cli/specs/ping_pong.py"))
 
     @frozen

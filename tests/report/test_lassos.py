@@ -39,7 +39,7 @@ HELD = RecordType(Held, (("turns", IntType(0, 9)),))
 
 
 def step(action, holder, waits):
-    """A step by client 1 to a state."""
+    """Return a step of client 1 to the given state."""
     return Step(
         action, (("c", Client.C1),), State(holder, waits), Event(Client.C1, action), (EnumType(Client),)
     )
@@ -61,7 +61,7 @@ HINT = "it holds under weak fairness of `leave`."
 
 
 def result(trace, kind="temporal", hints=()):
-    """A result with one violated property."""
+    """Return a result with one violated property."""
     prop = PropertyResult(
         "served",
         kind,
@@ -89,16 +89,16 @@ def result(trace, kind="temporal", hints=()):
 
 
 def story(trace, **given):
-    """The lines of the report from the counterexample on."""
+    """Return the lines of the report, starting at the counterexample."""
     lines = render(result(trace), **given).splitlines()
     return lines[next(i for i, line in enumerate(lines) if "is violated: counterexample" in line) :]
 
 
-def test_a_lasso_that_goes_round_shows_its_loop_why_it_is_fair_and_the_hint(golden):
+def test_a_lasso_shows_its_loop_why_it_is_fair_and_the_hint(golden):
     golden("report/lasso.txt", render(result(GOES_ROUND, hints=(HINT,))))
 
 
-def test_the_loop_stands_between_its_two_marks():
+def test_the_loop_is_shown_between_two_marks():
     """The first mark follows the state at which the loop begins, the second the last step."""
     lines = story(GOES_ROUND)
     marks = [number for number, line in enumerate(lines) if "──" in line]
@@ -121,14 +121,14 @@ def test_a_loop_that_begins_at_the_start_is_marked_after_the_initial_state():
     assert lines[0].endswith(": counterexample of 0 steps, then a loop of 3 forever")
 
 
-def test_a_lasso_that_stops_says_so_and_has_no_loop():
+def test_a_lasso_that_stutters_says_so_and_has_no_loop():
     lines = story(STOPS)
     assert lines[0].endswith(": counterexample of 3 steps, then stuttering forever")
     assert [line.strip() for line in lines if "──" in line] == ["── stutters here forever"]
     assert "back in" not in "\n".join(lines)
 
 
-def test_a_behaviour_that_stops_at_once_is_a_lasso_of_one_state():
+def test_a_behaviour_that_stutters_at_once_is_a_lasso_of_one_state():
     lines = story(attrs.evolve(STOPS, steps=STEPS[:1], loop=0))
     assert lines[0].endswith(": counterexample of 0 steps, then stuttering forever")
     assert "   ── stutters here forever" in lines
@@ -164,12 +164,12 @@ def test_a_lasso_and_a_refinement_keep_the_width_of_the_report(width):
 
 
 def served(title, how, kind="weak fairness of deliver(m)"):
-    """An assumption of fairness to one of many values."""
+    """Return a fairness assumption for one value of a parameter."""
     return KeptAssumption(title, how, (), kind)
 
 
 def reasons(fairness):
-    """The lines of the report on why a lasso is fair."""
+    """Return the lines of the report that explain why a lasso is fair."""
     lines = story(attrs.evolve(GOES_ROUND, fairness=tuple(fairness)))
     rows = lines[lines.index("fair, because") + 1 :]
     return [line.strip() for line in rows[: rows.index("")]]
@@ -183,8 +183,8 @@ def test_assumptions_of_one_kind_that_are_satisfied_in_the_same_way_are_one_line
     assert reasons(MANY) == [f"weak fairness of deliver(m) for all 200 values: {NEVER}"]
 
 
-def test_those_that_differ_are_shown_apart_and_others_not_with_them():
-    """The place of a group is that of the first of it."""
+def test_an_assumption_that_differs_from_its_group_gets_its_own_line():
+    """A group appears at the position of its first member."""
     taken = served("weak fairness of deliver(200)", "taken at step 3")
     other = [served(f"strong fairness of send({m})", NEVER, "strong fairness of send(m)") for m in range(5)]
     leave = KeptAssumption("weak fairness of leave", NEVER)
@@ -196,7 +196,7 @@ def test_those_that_differ_are_shown_apart_and_others_not_with_them():
     ]
 
 
-def test_a_few_of_a_kind_are_each_a_line_and_so_are_those_of_no_kind():
+def test_small_groups_and_ungrouped_assumptions_get_a_line_each():
     few = [f"weak fairness of deliver({m}): {NEVER}" for m in range(4)]
     assert reasons(MANY[:4]) == few
     unknown = [f"weak fairness of deliver({m}): {NEVER}" for m in range(20)]
@@ -223,7 +223,7 @@ def test_lanes_have_a_rule_before_and_after_the_loop():
     ]
 
 
-def test_lanes_of_a_behaviour_that_stops_end_with_a_rule():
+def test_lanes_of_a_behaviour_that_stutters_end_with_a_rule():
     lines = [line.text for line in draw(attrs.evolve(STOPS, lanes=tuple(Client)), 80)]
     assert [line for line in lines if "──" in line] == [lines[-1]] == ["   ── stutters here forever"]
 
@@ -250,14 +250,14 @@ def test_a_refinement_shows_each_abstract_step_below_its_own(golden):
 
 
 def abstract_heads(trace, width):
-    """What the report says of each abstract step."""
+    """Return the report's line for each abstract step."""
     lines = render(result(trace, "refinement"), width=width).splitlines()
     told = [line.partition("│ ")[2].rstrip() for line in lines if "│ " in line]
     return [text for text in told if text and not text.startswith(" ")]
 
 
 @pytest.mark.parametrize("width", [100, 140])
-def test_each_step_is_an_abstract_one_or_a_stutter_or_the_one_that_none_does(width):
+def test_each_step_is_shown_as_an_abstract_step_a_stutter_or_the_violation(width):
     assert abstract_heads(REFUTED, width) == [
         "Turns: an initial state: Held(turns=0)",
         "Turns: stutters",
@@ -267,7 +267,7 @@ def test_each_step_is_an_abstract_one_or_a_stutter_or_the_one_that_none_does(wid
 
 
 def alone(counterpart, **more):
-    """A behaviour of one state, which is this to the abstract model."""
+    """Return a trace of one state, which has this counterpart in the abstract model."""
     abstract = attrs.evolve(ABSTRACT, steps=ABSTRACT.steps[3:], counterparts=(counterpart,))
     return attrs.evolve(REFUTED, steps=STEPS[:1], beside=abstract, **more)
 
@@ -280,8 +280,8 @@ def alone(counterpart, **more):
         ("state", "Turns: a state"),
     ],
 )
-def test_a_first_state_alone_is_what_it_is_to_the_abstract_model(counterpart, told):
-    """A lasso that stops at once begins well; only a first state that has no counterpart does not."""
+def test_a_single_state_is_labelled_by_its_abstract_counterpart(counterpart, told):
+    """A lasso that stutters at once has a valid initial state. Only a state without a counterpart is the violation."""
     for trace in (alone(counterpart), alone(counterpart, loop=0)):
         assert abstract_heads(trace, 100) == [f"{told}: Held(turns=7)"]
         (prop,) = json.loads(as_json.render(result(trace, "refinement")))["properties"]
@@ -289,7 +289,7 @@ def test_a_first_state_alone_is_what_it_is_to_the_abstract_model(counterpart, to
         assert step["counterpart"] == (None if counterpart == "none" else counterpart)
 
 
-def test_what_is_violated_is_named_by_its_kind():
+def test_a_violated_property_is_introduced_by_its_kind():
     assert "\nthe temporal property served is violated: " in render(result(GOES_ROUND))
     assert "\nthe refinement served is violated: " in render(result(REFUTED, "refinement"))
     assert "\nserved is violated: " in render(result(REFUTED, "always"))
@@ -336,7 +336,7 @@ def test_itf_has_the_loop_of_a_lasso_and_of_nothing_else():
     assert "loop" not in json.loads(as_itf.render_trace(plain, plain.properties[0]))
 
 
-def test_junit_tells_of_the_loop_the_fairness_and_the_hint():
+def test_junit_includes_the_loop_the_fairness_and_the_hint():
     failure = ET.fromstring(junit.render(result(GOES_ROUND, hints=(HINT,)))).find(".//failure")
     for text in ("then a loop of 2 forever", "back in state 1", "strong fairness of leave", f"hint: {HINT}"):
         assert text in failure.text

@@ -1,4 +1,4 @@
-"""What a notebook shows of each kind of result: the verdicts, runs as pictures, and no text of a spec as markup."""
+"""How a notebook shows each kind of result: verdicts, traces as diagrams, and a spec's text escaped."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def read(shown: InNotebook) -> tuple[str, set[str]]:
     return text, tags.seen
 
 
-def test_a_violation_has_its_reason_and_its_run_as_a_picture() -> None:
+def test_a_violation_shows_its_reason_and_a_diagram_of_its_trace() -> None:
     text, _ = read(BROKEN)
     assert "consistency" in text
     (image,) = re.findall(r'src="data:image/svg\+xml;base64,([^"]+)"', text)
@@ -63,7 +63,7 @@ def test_a_violation_has_its_reason_and_its_run_as_a_picture() -> None:
     assert str(BROKEN) == "two-phase-commit-unilateral-abort: violated: consistency"
 
 
-def test_what_holds_and_what_was_only_sampled_differ_in_colour() -> None:
+def test_a_pass_and_a_sampled_result_differ_in_colour() -> None:
     holds, sampled = read(check(TwoPhaseCommit(rms=1)))[0], read(simulate(TwoPhaseCommit(rms=1)))[0]
     assert "#24803c" in holds
     assert "#24803c" not in sampled.partition("</p>")[0]

@@ -1,4 +1,4 @@
-"""Proofs in reports, to the letter: of results that are written down here, as no solver is needed to show them."""
+"""The exact reports of proofs. The results are written by hand, so these tests need no solver."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ START = State(phase=Map.fill(EVERY, Phase.WORKING), decision=None, heard=frozens
 
 
 def trace(*moves, kind="counterexample to induction"):
-    """A behaviour; each move is (name of the action or None, arguments, state)."""
+    """Return a trace. Each move is (name of the action or None, arguments, state)."""
     steps = [
         Move(state=state, action=None if name is None else ACTIONS.index(name), arguments=given)
         for name, given, state in moves
@@ -46,7 +46,7 @@ def judged(name, verdict, evidence, kind="always", **more):
 
 
 def obligations(*conjuncts, solvers=(Z3,), actions=ACTIONS, **outcomes):
-    """All obligations; `outcomes` are of actions, for the first conjunct."""
+    """Return all obligations. `outcomes` gives the outcome of each action for the first conjunct."""
     return tuple(
         Obligation(
             conjunct,
@@ -61,7 +61,7 @@ def obligations(*conjuncts, solvers=(Z3,), actions=ACTIONS, **outcomes):
 
 
 def result(proof, *properties, **more):
-    """A result whose verdict is that of its first property."""
+    """Return a result whose verdict is that of its first property."""
     given = {"verdict": properties[0].verdict, "stopped": None, "notes": (), **more}
     return Result(
         spec="two-phase-commit",
@@ -130,7 +130,7 @@ def missing_lemma():
 
 
 def real_bug(*, repeated):
-    """A reachable counterexample to induction, at the end of the whole behaviour or elsewhere."""
+    """Return a reachable counterexample to induction, which may or may not end the full trace."""
     one = attrs.evolve(START, phase=START.phase.set(RM(1), Phase.ABORTED))
     two = attrs.evolve(one, phase=one.phase.set(RM(2), Phase.COMMITTED))
     steps = [("rm_chooses_to_abort", (RM(1),), one), ("rm_learns_commit", (RM(2),), two)]
@@ -242,7 +242,7 @@ def test_text(name, golden):
 
 
 def test_short_text(golden):
-    """At most one counterexample, and every limit."""
+    """The short report has at most one counterexample, but every limit."""
     golden("report/proof/short.txt", "\n".join(render(each, verbose=False) for each in SHOWN.values()))
 
 
@@ -257,7 +257,7 @@ def test_junit(name, golden):
 
 
 @pytest.mark.parametrize("name", SHOWN)
-def test_proved_for_this_size_is_said_only_by_a_verdict_that_says_so(name):
+def test_proved_for_this_size_appears_only_with_that_verdict(name):
     shown = SHOWN[name]
     said = any(prop.verdict.evidence is Evidence.PROVED for prop in shown.properties)
     forms = (render(shown), as_json.render(shown), junit.render(shown))
@@ -267,7 +267,7 @@ def test_proved_for_this_size_is_said_only_by_a_verdict_that_says_so(name):
 @pytest.mark.parametrize("name", SHOWN)
 @pytest.mark.parametrize("width", [60, 80, 100, 140])
 def test_the_report_keeps_its_width(name, width):
-    """All but source, which is to be pasted as it is."""
+    """Source code is exempt, because it must be pasted unchanged."""
     without = attrs.evolve(SHOWN[name], proof=attrs.evolve(SHOWN[name].proof, found=()))
     assert [line for line in render(without, width=width).splitlines() if len(line) > width] == []
 
@@ -294,7 +294,7 @@ def test_json_holds_every_obligation_whatever_the_text_leaves_out():
     assert [step["action"] for step in data["failures"][0]["trace"]["steps"]] == [None, "rm_learns_abort"]
 
 
-def test_junit_is_red_for_what_is_not_proved():
+def test_junit_is_red_for_unproved_properties():
     suite = ET.fromstring(junit.render(missing_lemma()))
     assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("2", "0", "2")
     error = suite.find(".//testcase[@name='consistency (rms=2)']/error")
@@ -314,12 +314,12 @@ def test_junit_shows_a_counterexample_to_a_conjunct_that_is_no_property():
     assert "does not preserve well_defined" in told.text
 
 
-def test_one_solver_alone_agrees_with_nobody():
+def test_a_single_solver_is_not_reported_as_agreeing():
     assert "agreed" not in render(missing_lemma())
     assert f"recheck: {CVC5} confirmed 24 of 24 queries" in render(proved())
 
 
-def test_a_counterexample_that_ends_the_whole_one_is_not_shown_twice():
+def test_a_counterexample_to_induction_that_ends_the_full_trace_is_not_shown_twice():
     assert render(SHOWN["real_bug_repeated"]).count("rm_learns_commit(rm2)") == 1
     assert render(SHOWN["real_bug"]).count("rm_learns_commit(rm2)") == 2
 
@@ -358,7 +358,7 @@ def test_progress_shows_what_is_done_and_what_is_expected():
     ]  # fmt: skip
 
 
-def test_progress_leaves_out_what_is_proved_where_the_rows_are_too_many():
+def test_progress_omits_proved_rows_if_there_are_too_many():
     names = [f"conjunct_{number}" for number in range(30)]
     known = (
         *(Obligation(name, "", "proved", 0.1) for name in names[:25]),

@@ -1,4 +1,4 @@
-"""A pass that says little is loud in each form of report."""
+"""Every report format shows the caveats of a weak pass."""
 
 from __future__ import annotations
 
@@ -23,17 +23,16 @@ NEVER = "warning: never taken: `breaks`. Their effects have not been checked."
 
 
 def checked(name: str, **options: Any) -> Result:
-    """What a check of one of the models of that file finds."""
+    """Check one of the models in `rounds.py`."""
     return check(find(f"{SPECS / 'rounds.py'}:{name}")(), **options)
 
 
 def flat(text: str) -> str:
-    """A text without its line breaks."""
+    """Return a text without line breaks."""
     return " ".join(text.split())
 
 
 def test_an_action_that_is_never_taken_is_a_warning_in_every_report() -> None:
-    """Long and short, as JSON and as JUnit."""
     found = checked("Broken")
     assert found.holds
     assert NEVER in flat(render(found))
@@ -42,7 +41,7 @@ def test_an_action_that_is_never_taken_is_a_warning_in_every_report() -> None:
     assert NEVER in junit.render(found)
 
 
-def test_a_clean_pass_has_no_reservations() -> None:
+def test_a_clean_pass_has_no_caveats() -> None:
     """A short report has only the model and its properties."""
     found = checked("Rounds")
     assert render_brief(found).splitlines()[1:] == [
@@ -53,7 +52,7 @@ def test_a_clean_pass_has_no_reservations() -> None:
 
 
 def test_a_bound_that_was_reached_is_named_in_short_reports() -> None:
-    """A small bound must not look like a pass."""
+    """A pass within a small bound must not look like an unconditional one."""
     found = checked("Clipped")
     assert found.exit_code == 0
     named = "bounds reached: rounds: 0..3 (0 .. top)"
@@ -62,7 +61,7 @@ def test_a_bound_that_was_reached_is_named_in_short_reports() -> None:
 
 
 def test_warnings_follow_a_violation_in_a_short_report() -> None:
-    """A slip that they name may be its cause; what is only of interest to a pass is left out."""
+    """A warning may point at the cause of the violation. Caveats that matter only for a pass are omitted."""
     found = checked("Stuck")
     assert [prop.name for prop in found.violated] == ["is_full"]
     doubted = evolve(found, warnings=(*found.warnings, "never taken: `x`."))
@@ -70,8 +69,8 @@ def test_warnings_follow_a_violation_in_a_short_report() -> None:
     assert "note: no compiler" in render_brief(evolve(found, not_native="no compiler"))
 
 
-def test_why_generated_code_did_not_run_is_in_short_reports() -> None:
-    """The reason, and what to write instead."""
+def test_short_reports_say_why_the_native_engine_did_not_run() -> None:
+    """They give the reason and the remedy."""
     why = "the native engine cannot run this (spec.py:7): a splat. Write the items out."
     found = evolve(checked("Rounds"), not_native=why)
     assert f"note: {why}" in render_brief(found)
@@ -85,13 +84,13 @@ def test_why_generated_code_did_not_run_is_in_short_reports() -> None:
         ({"properties": ["stays_below"]}, "never taken: `breaks`."),
     ],
 )
-def test_the_words_fit_how_the_search_ended(options: dict[str, Any], words: str) -> None:
-    """A search that was cut off says nothing of what comes later."""
+def test_the_warning_depends_on_how_the_search_ended(options: dict[str, Any], words: str) -> None:
+    """An unfinished search cannot claim that an action is never taken."""
     assert [text for text in checked("Broken", **options).warnings if text.startswith(words)]
 
 
-def test_random_behaviours_and_bounds_have_words_of_their_own() -> None:
-    """Neither says "never" for more than was looked at."""
+def test_simulations_and_bounded_searches_qualify_the_warning() -> None:
+    """Neither claims "never" beyond what it has explored."""
     model = find(f"{SPECS / 'rounds.py'}:Broken")()
     (warning,) = simulate(model, behaviours=2, depth=5).warnings
     assert warning.startswith("not taken in any of these behaviours: `breaks`.")
@@ -99,17 +98,15 @@ def test_random_behaviours_and_bounds_have_words_of_their_own() -> None:
     assert never.startswith("never taken: `breaks`, within the bounds that were reached.")
 
 
-def test_who_names_other_properties_is_not_warned_that_nothing_happens() -> None:
-    """A note says so all the same; without any `sometimes` in the model it is a warning."""
+def test_a_selection_without_a_sometimes_gets_a_note_and_no_warning() -> None:
+    """It would be a warning if the model had no `sometimes` at all."""
     found = checked("Rounds", properties=["stays_below"])
     assert found.warnings == ()
     assert any("no `sometimes` property was checked" in note for note in found.notes)
 
 
-def test_a_strict_run_says_in_each_report_that_it_is_no_pass(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """The exit code in JSON is that of the process, and JUnit has an error."""
+def test_a_strict_failure_appears_in_every_report(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """The exit code in JSON matches that of the process, and JUnit has an error."""
     found = checked("Broken")
     file = tmp_path / "report"
     assert Destination("json", str(file)).write(found) == 0

@@ -1,4 +1,4 @@
-"""Runs as sequence diagrams: for Mermaid and as SVG, with texts of specs that would be markup."""
+"""Traces as Mermaid and SVG sequence diagrams, including spec text that looks like markup."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def texts(svg: str) -> list[str]:
     return ["".join(each.itertext()) for each in ET.fromstring(svg).iter("{http://www.w3.org/2000/svg}text")]
 
 
-def test_a_step_has_the_same_words_in_both() -> None:
+def test_a_step_has_the_same_label_in_both_formats() -> None:
     told = run(Event(Node.A, "timeout"), Event(Node.B, "ask", Node.A, 1), None)
     assert mermaid(told).splitlines() == [
         "---",
@@ -62,7 +62,7 @@ def test_a_step_has_the_same_words_in_both() -> None:
 
 
 def test_an_arrow_begins_where_its_message_was_sent() -> None:
-    """Two steps further up, and as high as the step itself where that is not known."""
+    """Here that is two steps earlier. If the sending step is unknown, the arrow is horizontal."""
     events = (Event(Node.A, "asks"), Event(Node.A, "waits"), Event(Node.B, "ask", Node.A, 1))
     for sent, rows in ((1, 2), (None, 0)):
         drawn = ET.fromstring(picture(run(*events[:2], evolve(events[2], sent=sent))))

@@ -252,14 +252,14 @@ def test_watching_a_step_does_not_count_as_a_use_of_the_clock() -> None:
     assert [each.text for each in result.violated[0].trace.steps[-1].statements] == ["s.count = old + 1"]
 
 
-def test_a_step_with_nothing_to_tell_shares_a_row_and_keeps_its_number() -> None:
+def test_a_step_with_nothing_to_show_shares_a_row_and_keeps_its_number() -> None:
     _, first, second, *_ = report(GivesUp())
     assert first.startswith("1-2  put(True), timeout before the effect")
     assert second.startswith("  3  ")
     assert second.endswith("holders + client1  # s.holders.add(me)")
 
 
-def test_two_statements_that_change_one_field_are_told_apart() -> None:
+def test_two_statements_that_change_one_field_are_distinguished() -> None:
     _, row, _, reason = report(Transfers(), 120)
     assert row.endswith("balance[client2] 0 -> 1  # s.balance[payer] -= 1; alias[payee] += 1")
     assert reason == "any(s.balance[c] < 0 for c in s.balance) is true: c = client1, balance[c] = -1"

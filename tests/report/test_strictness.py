@@ -1,4 +1,4 @@
-"""Doubts and bounds in exit codes, and objects with a verdict in assertions."""
+"""How the strict options affect exit codes, and the truth value of objects that have a verdict."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class Ended:
     ],
 )
 def test_only_zero_becomes_three(ended: Ended, strict: bool, strict_bounds: bool, code: int) -> None:
-    """Each option by itself; what is violated stays violated."""
+    """Each option is tested separately. A violation keeps its exit code."""
     assert exit_code(ended, strict=strict, strict_bounds=strict_bounds) == code
 
 
@@ -61,14 +61,14 @@ RIGHT, WRONG = TwoPhaseCommit(rms=2), TwoPhaseCommitUnilateralAbort(rms=2)
         lambda model: audit(model).as_it_is,
     ],
 )
-def test_what_has_a_verdict_is_true_only_if_it_holds(judge: Any) -> None:
-    """So that an assertion of the object itself fails where the model is violated."""
+def test_an_object_with_a_verdict_is_true_only_if_it_holds(judge: Any) -> None:
+    """This makes `assert result` fail if the model is violated."""
     assert judge(RIGHT)
     assert not judge(WRONG)
 
 
-def test_what_is_not_known_is_not_true() -> None:
-    """A budget that ran out is no pass."""
+def test_an_unknown_verdict_is_false() -> None:
+    """An exhausted budget is not a pass."""
     assert not check(RIGHT, max_states=5)
     assert not Verdict(Evidence.SAMPLED)
     assert not LibraryResult("it", None, "the model is not listed in the manifest")
@@ -76,6 +76,6 @@ def test_what_is_not_known_is_not_true() -> None:
 
 
 def test_a_sometimes_that_was_reached_holds_in_any_search() -> None:
-    """Also where the search did not come to its end."""
+    """This includes a search that did not finish."""
     assert Cell("p", Verdict(Evidence.BOUNDED, 3), holds=True)
     assert not Cell("p", Verdict(Evidence.BOUNDED, 3))

@@ -1,4 +1,4 @@
-"""The text report, to the letter, and what it must and must not say."""
+"""The exact text report, and what it must and must not say."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUn
 
 
 def still(result):
-    """A result without how long it took."""
+    """Return a result with its duration removed."""
     return attrs.evolve(result, seconds=0.0)
 
 
@@ -108,7 +108,7 @@ def test_a_sequence_shows_both_values():
 
 @pytest.mark.parametrize("width", [60, 70, 80])
 def test_sections_are_wrapped_and_nothing_is_cut(width):
-    """The text, the remark and the rows of a section fit the width, with all their words."""
+    """A section's text, note and rows all fit the width, and lose no words."""
     doc = "Every value that is chosen was proposed. " * 4
     remark = "A value is chosen once a majority of acceptors has voted for it in an earlier ballot. " * 2
     row = "No two acceptors vote for different values in the same ballot, nor in an earlier one. " * 2
@@ -122,14 +122,14 @@ def test_sections_are_wrapped_and_nothing_is_cut(width):
 
 
 def test_a_brief_report_has_the_verdict_the_reason_and_the_steps(golden):
-    """Lanes where there are some; otherwise what each step changes, and no state as a whole."""
+    """It shows lanes if the model has any, and otherwise each step's changes, but never a whole state."""
     broken = check(TwoPhaseCommitUnilateralAbort(), properties=["consistency"], engine="python")
     lanes = check(RaftFirstVoteLeads(crashes=0), engine="python")
     golden("report/brief.txt", render_brief(broken) + "\n" + render_brief(lanes))
 
 
-def test_a_brief_report_says_what_is_open_and_why():
-    """Here a `sometimes` that may lie beyond the bounds; these are named."""
+def test_a_brief_report_says_what_is_undecided_and_why():
+    """Here a `sometimes` may lie beyond the bounds, which the report names."""
     small = Raft(nodes=2, crashes=0, max_log=1, requests=1, max_term=1)
     lines = render_brief(check(small, properties=["logs_conflict"], engine="python"), width=200).splitlines()
     assert re.fullmatch(r"unknown \(not reached: all .*\): logs_conflict", lines[1])

@@ -1,4 +1,4 @@
-"""What a search says that a budget ended: how deep its properties hold, how it goes on, and what to try."""
+"""The report of a search that ran out of budget: the depth covered, the trend, and what to try next."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ GROWS, SHRINKS = (1, 11, 55, 170), (1, 11, 55, 170, 160, 80, 20)
 
 
 def cut_off(levels: tuple[int, ...], complete_depth: int) -> Result:
-    """A search of which all levels up to a depth are known."""
+    """Return the result of an unfinished search that is complete up to a depth."""
     declaration = declare(TwoPhaseCommit(rms=4))
     selected = declaration.properties
     task = Task(declaration, selected, CheckOptions(), Meter(Budget(max_states=30)))
@@ -38,16 +38,16 @@ def cut_off(levels: tuple[int, ...], complete_depth: int) -> Result:
     return build_result(declaration, selected, found, spec="it", engine="python", mode="check", deadlock=True)
 
 
-def test_what_was_looked_at_to_some_depth_holds_to_that_depth() -> None:
-    """Of the states in the last complete level the successors are not known: a deadlock may be there."""
+def test_properties_hold_to_the_last_complete_depth() -> None:
+    """Deadlock freedom holds to one level less, because the successors of the last level are unknown."""
     found = cut_off(GROWS, 4)
     verdicts = {prop.name: str(prop.verdict) for prop in found.properties if prop.kind != "sometimes"}
     assert verdicts.pop("deadlock_freedom") == "bounded to depth 3"
     assert set(verdicts.values()) == {"bounded to depth 4"}
 
 
-def test_the_run_as_a_whole_stays_open() -> None:
-    """Nothing turns green, in no report."""
+def test_the_overall_verdict_stays_unknown() -> None:
+    """No report format shows a pass."""
     found = cut_off(GROWS, 4)
     assert (str(found.verdict), found.exit_code, found.holds) == ("unknown", 3, False)
     assert not any(prop.holds for prop in found.properties if prop.kind != "sometimes")
@@ -57,12 +57,12 @@ def test_the_run_as_a_whole_stays_open() -> None:
 
 @pytest.mark.parametrize("complete_depth", [0, 1])
 def test_without_a_complete_level_nothing_is_known(complete_depth: int) -> None:
-    """With the initial states alone, no state is known to have a successor."""
+    """If only the initial states were seen, no state is known to have a successor."""
     assert str(cut_off((), complete_depth)["deadlock_freedom"].verdict) == "unknown"
 
 
-def test_a_bound_that_was_reached_stands_beside_the_depth() -> None:
-    """Beyond a bound nothing was found to any depth."""
+def test_a_reached_bound_is_reported_with_the_depth() -> None:
+    """States beyond a bound are not covered at any depth."""
     bound = BoundReached("boundary", "small", 3, "request()", 2)
     found = evolve(cut_off(GROWS, 4), bounds_reached=(bound,))
     assert outlook(found)[0][1].startswith("all states within the bounds to depth 4")
@@ -72,7 +72,7 @@ def test_a_bound_that_was_reached_stands_beside_the_depth() -> None:
 
 
 def test_a_search_that_grows_has_no_end_in_sight() -> None:
-    """The last levels are named, and no share is guessed."""
+    """The report gives the sizes of the last levels, and no estimate of progress."""
     found = cut_off(GROWS, 4)
     assert found.unfinished is not None
     assert found.unfinished.seen is None
@@ -81,8 +81,8 @@ def test_a_search_that_grows_has_no_end_in_sight() -> None:
     assert "No end is in sight." in text
 
 
-def test_a_search_that_shrinks_says_how_much_was_seen() -> None:
-    """As much as there would be if the levels went on to shrink at the same rate."""
+def test_a_shrinking_search_estimates_its_progress() -> None:
+    """The estimate assumes that the levels keep shrinking at the same rate."""
     found = cut_off(SHRINKS, 7)
     assert found.unfinished is not None
     assert found.unfinished.seen == pytest.approx(497 / (497 + 20 * 0.25 / 0.75))
@@ -93,13 +93,13 @@ def test_a_search_that_shrinks_says_how_much_was_seen() -> None:
 
 
 def test_one_smaller_level_is_no_trend() -> None:
-    """Two in a row are."""
+    """Two smaller levels in a row are a trend."""
     assert Unfinished(4, (1, 5, 9, 8)).seen is None
     assert Unfinished(5, (1, 5, 9, 8, 4)).seen is not None
 
 
 def test_constants_that_cost_most_come_first() -> None:
-    """By what the types allow with each smaller by one; one that would be 0 is the last resort."""
+    """They are ranked by how much lowering each by one shrinks the types. One that would become 0 comes last."""
     found = cheaper_constants(declare(Paxos(acceptors=3, values=2, max_ballot=2)))
     assert found[0].name == "max_ballot"
     assert [one.fewer for one in found] == sorted((one.fewer for one in found), reverse=True)
@@ -107,8 +107,8 @@ def test_constants_that_cost_most_come_first() -> None:
     assert (last.name, last.value) == ("max_ballot", 0)
 
 
-def test_only_what_applies_is_to_be_tried() -> None:
-    """Options that were used already, or change nothing, are not named."""
+def test_only_applicable_options_are_suggested() -> None:
+    """Options that are already in use, or that would change nothing, are omitted."""
     with_symmetry = check(TwoPhaseCommit(rms=4), max_states=20, properties=["consistency"])
     (tried,) = (text for label, text in outlook(with_symmetry) if label == "to try")
     assert tried.startswith("-c rms=3 ")
@@ -121,15 +121,14 @@ def test_only_what_applies_is_to_be_tried() -> None:
     assert tried.endswith("; more --max-states. See docs/large-models.md.")
 
 
-def test_a_search_that_came_to_its_end_or_to_a_violation_has_no_outlook() -> None:
-    """Nothing is left to try."""
+def test_a_finished_search_has_no_outlook() -> None:
     assert check(TwoPhaseCommit(rms=2)).unfinished is None
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("budget", [{"max_states": 2}, {"max_depth": 1}])
-def test_what_is_asked_of_whole_behaviours_names_the_budget_too(engine: Any, budget: dict[str, Any]) -> None:
-    """Of a part of the states nothing is said of fair behaviours, which go on outside of it."""
+def test_temporal_properties_and_refinements_name_the_budget_too(engine: Any, budget: dict[str, Any]) -> None:
+    """A partial state graph cannot decide them, because fair behaviours continue outside it."""
     found = check(TwoPhaseCommit(rms=2), engine=engine, **budget)
     of_behaviours = [prop for prop in found.properties if prop.kind in ("temporal", "refinement")]
     assert len(of_behaviours) == 2

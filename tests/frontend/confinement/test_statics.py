@@ -1,4 +1,4 @@
-"""A change to a watched place is found, however often the places were found unchanged before."""
+"""A change to watched global state is found, however often that state was found unchanged before."""
 
 import functools
 import subprocess

@@ -1,4 +1,4 @@
-"""Comparisons and tests that can only come out one way are named; those that can go either way are not."""
+"""Comparisons and conditions with a constant outcome get a warning, and others do not."""
 
 from __future__ import annotations
 
@@ -45,8 +45,8 @@ ONE_ANSWER = {
 
 @pytest.mark.filterwarnings("ignore::SyntaxWarning")
 @pytest.mark.parametrize(("test", "instead"), ONE_ANSWER.items())
-def test_one_answer(test: str, instead: str, tmp_path: Path) -> None:
-    """A warning with the place, the reason and the remedy."""
+def test_a_constant_comparison_gets_a_warning(test: str, instead: str, tmp_path: Path) -> None:
+    """The warning has a location, a reason and a remedy."""
     (warning,) = lint(declaration(f"def tried(self, s: State) -> bool:\n    return {test}", tmp_path))
     assert "(tried_spec.py, line " in warning
     assert warning.endswith(instead)
@@ -55,16 +55,16 @@ def test_one_answer(test: str, instead: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "test", ["s.log[0].newer", "(e.term for e in s.log)", "s.flag and self.chosen", "not double"]
 )
-def test_a_function_or_a_generator_is_no_condition(test: str, tmp_path: Path) -> None:
-    """Nobody can mean that."""
+def test_a_function_or_a_generator_as_a_condition_is_an_error(test: str, tmp_path: Path) -> None:
+    """Such a condition is always true, which is never intended."""
     text = f"def tried(self, s: State) -> int:\n    if {test}:\n        return 1\n    return 0"
     with pytest.raises(SpecError) as caught:
         lint(declaration(text, tmp_path))
     assert caught.value.problem.code == "lint/condition"
 
 
-def test_a_class_beside_a_text(tmp_path: Path) -> None:
-    """The reason says what both are."""
+def test_comparing_a_class_with_a_string_gets_a_warning(tmp_path: Path) -> None:
+    """The reason names both types."""
     text = "def tried(self, s: State) -> bool:\n    return type(s.msg) == 'Ping'"
     (warning,) = lint(declaration(text, tmp_path))
     assert "One is a class, the other `str`." in warning
@@ -104,8 +104,7 @@ EITHER = [
 
 
 @pytest.mark.parametrize("test", EITHER)
-def test_either_answer(test: str, tmp_path: Path) -> None:
-    """No word about what may be true in one state and false in another."""
+def test_a_comparison_that_can_go_either_way_gets_no_warning(test: str, tmp_path: Path) -> None:
     more = "class Level(IntEnum):\n    LOW = 1\nclass Word(str, Enum):\n    A = 'a'\n"
     text = f"""
     def tried(self, s: State, given: int | None = Phase.BUSY) -> bool:
@@ -121,7 +120,7 @@ def test_either_answer(test: str, tmp_path: Path) -> None:
     assert lint(declaration(text, tmp_path, more)) == ()
 
 
-def test_lambdas_of_temporal_formulas_are_looked_at(tmp_path: Path) -> None:
+def test_lambdas_of_temporal_formulas_are_linted(tmp_path: Path) -> None:
     """Their parameter is a state."""
     text = """
     @temporal
@@ -134,7 +133,7 @@ def test_lambdas_of_temporal_formulas_are_looked_at(tmp_path: Path) -> None:
 
 
 def test_many_locals_cost_little(tmp_path: Path) -> None:
-    """Each is made of the one before, twice."""
+    """Each local uses the previous one twice, so a naive analysis would take exponential time."""
     lines = "".join(f"    x{i + 1} = x{i} + x{i}\n" for i in range(60))
     text = f"def tried(self, s: State) -> bool:\n    x0 = s.n\n{lines}    return x60 == s.phase"
     assert len(lint(declaration(text, tmp_path))) == 1

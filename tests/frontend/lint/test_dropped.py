@@ -1,4 +1,4 @@
-"""A result that is dropped is an error with its line; what changes something in place is left alone."""
+"""A discarded result is an error at its line. Calls that mutate in place are allowed."""
 
 from __future__ import annotations
 
@@ -34,8 +34,8 @@ DROPPED = {
 
 
 @pytest.mark.parametrize(("statement", "instead"), DROPPED.values(), ids=DROPPED)
-def test_a_value_that_nobody_keeps(statement: str, instead: str | None, tmp_path: Path) -> None:
-    """Each is named with its line, and what to write instead; a mere name may be there on purpose."""
+def test_a_discarded_value_is_an_error(statement: str, instead: str | None, tmp_path: Path) -> None:
+    """The error has the line and a remedy. A bare name only gets a warning, because it may be intentional."""
     declared = declaration(f"def tried(self, s: State, n: Node) -> State | None:\n    {statement}", tmp_path)
     if instead is None:
         (warning,) = lint(declared)
@@ -70,8 +70,8 @@ FINE = {
 
 
 @pytest.mark.parametrize("body", FINE.values(), ids=FINE)
-def test_what_changes_in_place_is_fine(body: str, tmp_path: Path) -> None:
-    """Mutable locals are ordinary Python, in loops, comprehensions and functions inside."""
+def test_mutation_in_place_is_allowed(body: str, tmp_path: Path) -> None:
+    """Mutable locals are ordinary Python, also in loops, comprehensions and nested functions."""
     lines = "\n    ".join(body.split("\n"))
     more = (
         "    def checks(self, s: State) -> bool:\n        assert s.n < 9, 'too large'\n        return True\n"
@@ -83,7 +83,7 @@ def test_what_changes_in_place_is_fine(body: str, tmp_path: Path) -> None:
 
 
 def test_a_helper_whose_result_is_dropped(tmp_path: Path) -> None:
-    """It may have been called for another reason, so this is a warning."""
+    """The helper may have been called for another reason, so this is only a warning."""
     text = """
     def tried(self, s: State) -> State | None:
         self.moved(s)
@@ -97,8 +97,8 @@ def test_a_helper_whose_result_is_dropped(tmp_path: Path) -> None:
     assert warning.endswith("Write return self.moved(s).")
 
 
-def test_an_action_that_returns_nothing_where_it_did_something(tmp_path: Path) -> None:
-    """The last thing on the way out is a value that gets a name."""
+def test_an_action_that_computes_a_state_and_does_not_return_it_is_an_error(tmp_path: Path) -> None:
+    """The last statement of the branch assigns the new state to a local."""
     text = """
     def tried(self, s: State) -> State | None:
         if s.flag:
@@ -113,7 +113,7 @@ def test_an_action_that_returns_nothing_where_it_did_something(tmp_path: Path) -
 
 
 def test_an_action_that_yields(tmp_path: Path) -> None:
-    """Calling it runs nothing; a helper may well be a generator."""
+    """Calling such an action would run nothing. A helper may be a generator."""
     several = "def tried(self, s: State):\n    yield s.n\n    yield s.m"
     assert lint(declaration(several, tmp_path)) == ()
     action = "@action\ndef tried(self, s: State) -> State | None:\n    yield evolve(s, n=1)"
@@ -156,7 +156,7 @@ class Counter(Base):
 
 
 def test_a_check_of_a_spec_that_drops_its_results(tmp_path: Path) -> None:
-    """In an inherited method, outside the subset that can be compiled; with `return` the property is violated."""
+    """The mistake is in an inherited method that cannot be compiled. With `return` added, the property is violated."""
     (tmp_path / "drops.py").write_text(SPEC.format(""))
     (tmp_path / "returns.py").write_text(SPEC.format("return "))
     with pytest.raises(SpecError) as caught:
@@ -166,8 +166,7 @@ def test_a_check_of_a_spec_that_drops_its_results(tmp_path: Path) -> None:
     assert not check(find(f"{tmp_path}/returns.py:Counter")()).holds
 
 
-def test_a_model_that_is_declared_again_is_remembered(tmp_path: Path) -> None:
-    """Constants change nothing about the source."""
+def test_lint_results_are_cached_across_constants(tmp_path: Path) -> None:
     declared = declaration("def tried(self, s: State) -> bool:\n    return s.phase != 'busy'", tmp_path)
     model: Any = declared.model
     assert lint(declared) is lint(declare(attrs.evolve(model, size=3)))

@@ -1,4 +1,4 @@
-"""Code that says less than it seems is named; what looks like it and says all that it should is not."""
+"""Code that checks less than it appears to gets a warning, and similar but correct code does not."""
 
 from __future__ import annotations
 
@@ -97,16 +97,14 @@ def _lint(body: str, folder: Path, head: str = "def tried(self, s: State) -> boo
 
 
 @pytest.mark.parametrize(("body", "begins"), LESS.items())
-def test_less_than_it_seems(body: str, begins: str, tmp_path: Path) -> None:
-    """One warning, with its line."""
+def test_ineffective_code_gets_a_warning(body: str, begins: str, tmp_path: Path) -> None:
     (warning,) = _lint(body, tmp_path)
     assert warning.startswith(begins)
     assert "(tried_spec.py, line " in warning
 
 
 @pytest.mark.parametrize("body", ALL)
-def test_as_much_as_it_seems(body: str, tmp_path: Path) -> None:
-    """No word about what can be meant."""
+def test_similar_but_effective_code_gets_no_warning(body: str, tmp_path: Path) -> None:
     assert _lint(body, tmp_path) == ()
 
 
@@ -117,16 +115,15 @@ STEPS = {
 
 
 @pytest.mark.parametrize(("parameters", "says"), STEPS.items())
-def test_a_property_of_steps_reads_both_states(
+def test_a_step_property_that_misuses_its_states_gets_a_warning(
     parameters: str, says: tuple[str, str], tmp_path: Path
 ) -> None:
-    """The state before the step comes first, and both have a say."""
+    """The state before the step must come first, and both states must be read."""
     test, begins = says
     head = f"@always\ndef tried(self, {parameters}) -> bool:"
     assert _lint(f"return {test}", tmp_path, head)[0].startswith(begins)
 
 
-def test_a_property_of_steps_that_reads_both(tmp_path: Path) -> None:
-    """Nothing is said of one that is right."""
+def test_a_correct_step_property_gets_no_warning(tmp_path: Path) -> None:
     head = "@always\ndef tried(self, before: State, after: State) -> bool:"
     assert _lint("return before.n <= after.n", tmp_path, head) == ()

@@ -1,4 +1,4 @@
-"""The specs of the library are right, so nothing is found in them: no word there is a false alarm."""
+"""The library's specs are correct, so any lint finding in them would be a false alarm."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ ENTRIES, _ = library()
 
 @pytest.mark.parametrize("entry", ENTRIES, ids=lambda entry: entry.id)
 def test_a_spec_of_the_library_is_clean(entry: Entry) -> None:
-    """Neither a warning nor an error; and no fault of the lint itself, which `lint` would keep to itself."""
+    """There is no warning or error, and no crash in a lint rule, which `lint` itself would swallow."""
     declared = declare(entry.cls())
     assert declared.notes == ()
     assert magnitude(declared.state) > 0

@@ -1,7 +1,7 @@
-"""The claims of one instance by two ways from the spec to gates that share no code but the circuit.
+"""Encodes the claims of one instance in two independent ways, which share only the circuit.
 
-`checker.proofs.theory` unrolls the types of the instance.  `checker.proofs.first_order` makes formulas for any size,
-and `grounding` expands these at the size of the instance.
+`checker.proofs.theory` unrolls the types of the instance. `checker.proofs.first_order` builds formulas for any
+size, and `grounding` expands them at the size of the instance.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ Place = tuple[str, str]
 
 
 def possible(circuit: Circuit, lits: list[Lit]) -> bool:
-    """Whether some conditions can hold together."""
+    """True if the conditions are satisfiable together."""
     with Z3Solver(circuit) as solver:
         for lit in lits:
             solver.require(lit)
@@ -80,7 +80,7 @@ class BothWays:
         assumed = [] if claim.action == INITIAL else [theory.hypothesis(name) for name in self.assumed]
         return possible(theory.circuit, [*assumed, *claim.context, claim.violation])
 
-    # -- written out --
+    # -- grounded --
 
     def written_out(self) -> dict[Place, bool]:
         """Whether each can be violated, by the formulas for any size at this one; Outside where there is no formula."""
@@ -110,7 +110,7 @@ class BothWays:
 
 
 def outside(model: Any) -> Unsupported | None:
-    """Why an action of a model has no formulas, if one has none."""
+    """Return why an action of the model cannot be encoded, or None if all can."""
     both = BothWays(model)
     try:
         for action in both.claims.actions:

@@ -1,4 +1,4 @@
-"""A program as formulas against the same program interpreted: every state, choice, successor and predicate."""
+"""Compares a program's formulas with the interpreter on every state, choice, successor and predicate."""
 
 from __future__ import annotations
 
@@ -117,7 +117,7 @@ class OracleComparison:
 
 
 def built(comparison: OracleComparison, make: Any) -> tuple[SymbolicStep, list[int]]:
-    """A step and the variables of its choices."""
+    """Build a step, and return it with the variables of its choices."""
     before = comparison.model.circuit.size
     step = make()
     names = comparison.model.circuit.names
@@ -127,7 +127,7 @@ def built(comparison: OracleComparison, make: Any) -> tuple[SymbolicStep, list[i
 
 
 def same_steps(comparison: OracleComparison, states: Sequence[Any]) -> None:
-    """Every action gives the same successors, or is stuck in the same states."""
+    """Assert that every action gives the same successors, and is stuck in the same states."""
     unknown = comparison.model.fresh_state("s")
     pins = comparison.pins(states, unknown.value)
     sim = Simulation(comparison.model.circuit, pins)
@@ -149,7 +149,7 @@ def same_steps(comparison: OracleComparison, states: Sequence[Any]) -> None:
 
 
 def same_enabled(comparison: OracleComparison, states: Sequence[Any]) -> None:
-    """An action is enabled where some choice has a successor and does not raise."""
+    """Assert that an action is enabled exactly where some choice has a successor and does not raise."""
     unknown = comparison.model.fresh_state("e")
     sim = Simulation(comparison.model.circuit, comparison.pins(states, unknown.value))
     for place, action in enumerate(comparison.program.actions):
@@ -161,7 +161,7 @@ def same_enabled(comparison: OracleComparison, states: Sequence[Any]) -> None:
 
 
 def same_initial(comparison: OracleComparison) -> None:
-    """The sources of initial states give the same ones."""
+    """Assert that the initial states are the same."""
     found: set[Any] | str = set()
     for transition in comparison.program.initial:
         step, variables = built(comparison, lambda t=transition: comparison.model.step(t, None, "at first "))
@@ -175,7 +175,7 @@ def same_initial(comparison: OracleComparison) -> None:
 
 
 def same_predicates(comparison: OracleComparison, states: Sequence[Any]) -> None:
-    """Every predicate holds in the same states, or raises in them; those of steps are asked of pairs."""
+    """Assert that every predicate holds, or raises, in the same states. Step predicates get pairs of states."""
     model, program = comparison.model, comparison.program
     one, other = model.fresh_state("p"), model.fresh_state("q")
     after = [*states[1:], *states[:1]]
@@ -201,7 +201,7 @@ def _said(sim: Simulation, place: int, holds: Lit, stuck: Lit) -> bool | str:
 
 
 def same_equality(comparison: OracleComparison, states: Sequence[Any]) -> None:
-    """Two states are the same exactly if Python says so: unknown ones, and an unknown and a known one."""
+    """Assert that equality agrees with Python, between two symbolic states and with a constant one."""
     model = comparison.model
     one, other = model.fresh_state("l"), model.fresh_state("r")
     pairs = [(left, right) for left in states for right in states]
@@ -216,7 +216,7 @@ def same_equality(comparison: OracleComparison, states: Sequence[Any]) -> None:
 
 
 def same_in_all(comparison: OracleComparison, states: Sequence[Any], *, enabled: bool = True) -> None:
-    """All of the above."""
+    """Run all the comparisons above."""
     same_initial(comparison)
     same_steps(comparison, states)
     same_predicates(comparison, states)

@@ -1,8 +1,7 @@
-"""Symbolic values held to known ones, and circuits evaluated for many assignments at once.
+"""Pins symbolic values to constants, and evaluates circuits for many assignments at once.
 
-`pin` says which variables make a new symbolic value a known one, whatever the others are; `simulate` gives
-the truth of gates for as many assignments as there are bits in a word.  So what a formula says of thousands
-of states and choices is known without a solver.
+`pin` finds a partial assignment that gives a fresh symbolic value a chosen value. A simulation evaluates gates for
+one assignment per bit of a word. Together they evaluate a formula on thousands of states without a solver.
 """
 
 from __future__ import annotations
@@ -130,7 +129,7 @@ class Pins:
 
 
 def pinned(circuit: Circuit, kind: FiniteType, value: Value, wanted: Any, random: Random) -> Known:
-    """The variables that make a new value the wanted one."""
+    """Return the assignment that gives a fresh symbolic value the wanted value."""
     pins = Pins(circuit, random)
     pins.pin(kind, value, wanted)
     return pins.known

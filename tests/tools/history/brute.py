@@ -1,6 +1,7 @@
-"""The definitions, by trying everything: which orders there are, and what a real object would answer in each.
+"""A brute-force oracle for the consistency models: it tries every order against a sequential object.
 
-Nothing here is shared with `checker.tools.history` but the class of operations.  It is for histories of a handful of them.
+It shares only the class `Operation` with `checker.tools.history`, and is practical only for a handful of
+operations.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ Answer = tuple[Any, int | None, Any]
 
 
 def answers(name: str, op: Operation, state: Any) -> Iterator[Answer]:
-    """Everything that a right object may answer."""
+    """Yield every response that a correct object may give, with its version and the next state."""
     yield from {
         "register": _register,
         "cas-register": _register,
@@ -67,7 +68,7 @@ def _store(op: Operation, state: Any) -> Iterator[Answer]:
     if op.f == "get":
         yield value, version, state
         if value is None:
-            yield None, 0, state  # what is not there has no version
+            yield None, 0, state  # a missing key has no version
         return
     refused = op.f == "cas" and value != op.value[0]
     if op.expects is not None:
@@ -104,7 +105,7 @@ def _set(op: Operation, state: Any) -> Iterator[Answer]:
 
 
 def _unique(op: Operation, state: Any) -> Iterator[Answer]:
-    """Any small number that was not given out before."""
+    """Yield every small number that has not been issued yet."""
     for one in range(1, LARGEST + 1):
         if one not in state:
             yield one, None, tuple(sorted((*state, one)))
@@ -140,7 +141,7 @@ def _bank(op: Operation, state: Any) -> Iterator[Answer]:
 
 
 def _transactions(op: Operation, state: Any) -> Iterator[Answer]:
-    """Keys with a capital hold lists."""
+    """Run a transaction. Upper-case keys hold lists."""
     there, seen = dict(state), []
     for f, key, value in op.value:
         if f == "append":
@@ -153,7 +154,7 @@ def _transactions(op: Operation, state: Any) -> Iterator[Answer]:
 
 
 def fits(op: Operation, result: Any, version: int | None) -> bool:
-    """Whether this is what came back."""
+    """True if this result and version match the operation's recorded response."""
     if op.outcome is not Outcome.OK and op.result is None:
         return True
     if op.version is not None and op.version != version:
@@ -168,7 +169,7 @@ def fits(op: Operation, result: Any, version: int | None) -> bool:
 def _possible(
     name: str, order: Sequence[Operation], states: set[tuple[Any, ...]], keys: Sequence[Any]
 ) -> bool:
-    """Whether objects, one for each key, can answer like this one after the other."""
+    """True if one object for each key can give these responses in this order."""
     for op in order:
         place = keys.index(op.key)
         states = {
@@ -183,13 +184,13 @@ def _possible(
 
 
 def before(model: str) -> Callable[[Operation, Operation], bool]:
-    """What has to come before what."""
+    """Return the precedence relation that a consistency model imposes on operations."""
     if model in ("linearizable", "strict-serialisable"):
         return lambda one, other: (
             one.outcome is Outcome.OK and ((one.returned or 0) < other.called or _earlier_part(one, other))
         )
     if model == "sequential":
-        # One that need not have taken effect holds up nobody.
+        # A pending operation does not have to precede any other.
         return lambda one, other: (
             (one.process == other.process and one.called < other.called and one.outcome is Outcome.OK)
             or _earlier_part(one, other)
@@ -198,13 +199,13 @@ def before(model: str) -> Callable[[Operation, Operation], bool]:
 
 
 def _earlier_part(one: Operation, other: Operation) -> bool:
-    """Whether they are parts of one call, in this order."""
+    """True if both operations are parts of one call, in this order."""
     parts = one.part is not None and other.part is not None and one.part < other.part
     return parts and (one.process, one.called) == (other.process, other.called)
 
 
 def chosen(operations: Sequence[Operation]) -> Iterator[list[Operation]]:
-    """All that took effect, with some of those that may have."""
+    """Yield the completed operations together with each subset of the pending ones."""
     bound = [op for op in operations if op.outcome is Outcome.OK]
     free = [op for op in operations if op.outcome is Outcome.UNKNOWN]
     for count in range(len(free) + 1):
@@ -213,7 +214,7 @@ def chosen(operations: Sequence[Operation]) -> Iterator[list[Operation]]:
 
 
 def holds(name: str, model: str, operations: Sequence[Operation]) -> bool:
-    """Whether some order of them is possible."""
+    """True if some order of the operations satisfies the model."""
     keys = list(dict.fromkeys(op.key for op in operations))
     start = {tuple(START[name] for _ in keys)}
     first = before(model)
@@ -230,7 +231,7 @@ def holds(name: str, model: str, operations: Sequence[Operation]) -> bool:
 
 @cache
 def partial_orders(count: int) -> list[frozenset[tuple[int, int]]]:
-    """All strict partial orders of so many things."""
+    """Return all strict partial orders on `count` elements."""
     if count == 0:
         return [frozenset()]
     last, found = count - 1, []
@@ -246,7 +247,7 @@ def partial_orders(count: int) -> list[frozenset[tuple[int, int]]]:
 
 
 def causal(operations: Sequence[Operation]) -> bool:
-    """Whether there is a causal order in which what each operation knows explains its answer."""
+    """True if there is a causal order in which each operation's causal past explains its response."""
     return any(_causal(some) for some in chosen(operations))
 
 

@@ -1,4 +1,4 @@
-"""Small random histories: what a real object answered, with some answers lost and some altered."""
+"""Small random histories of a correct object, with some responses lost and some altered."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.tools.history.brute import START, answers
 
 
 def steps(random: Random, value: Callable[[], int], keys: str = "xyXY") -> list[list[Any]]:
-    """A transaction; keys with a capital hold lists."""
+    """Return a random transaction. Upper-case keys hold lists."""
     found: list[list[Any]] = []
     for _ in range(random.choice([1, 2, 2, 3])):
         key = random.choice(keys)
@@ -58,7 +58,7 @@ CALLS: dict[str, Any] = {
 def history(
     name: str, random: Random, count: int, keys: int = 1, versions: bool = False, calls: Any = None
 ) -> list[Operation]:
-    """So many operations of up to three processes; `calls` gives each one."""
+    """Return a random history of up to three processes. `calls` generates each operation."""
     state = dict.fromkeys(range(keys), START[name])
     waiting: dict[int, tuple[Operation, bool, Any]] = {}
     done: list[Operation] = []
@@ -132,7 +132,7 @@ def _altered(call: Operation, result: Any, random: Random) -> Any:
 
 
 def _otherwise(value: Any, random: Random) -> Any:
-    """Something else that was read under a key."""
+    """Return a random replacement for a value that was read."""
     if isinstance(value, list):
         return random.choice([value[:-1], value[::-1], [*value, random.choice([1, 2, 3])]])
     return random.choice([None, 1, 2, 3])

@@ -1,6 +1,6 @@
-"""Logs for tests: of random behaviours, with parts left out; and a search for an explanation that knows no tricks.
+"""Partial logs of random behaviours, and a naive search for explanations that serves as an oracle.
 
-The search takes JSON alone for what a log says, follows every behaviour one by one, and remembers nothing.
+The search compares logs and states only as JSON, and follows every behaviour without pruning.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ Written = dict[str, Any]
 
 @cache
 def behaviour(model: Model[Any], depth: int, seed: int) -> list[Written]:
-    """The lines of a random behaviour that leave nothing out."""
+    """Return the complete log lines of a random behaviour."""
     trace = first_behaviour(model, depth, seed)
     return [
         {
@@ -41,7 +41,7 @@ def behaviour(model: Model[Any], depth: int, seed: int) -> list[Written]:
 
 
 def less(line: Written, random: Random, *, named: bool = True) -> Written:
-    """A line without some of what it says; with `named`, the action stays."""
+    """Return a line with random parts omitted. With `named`, the action is kept."""
     kept = {"action": line["action"]} if named or random.random() < 0.5 else {}
     if kept:
         kept["arguments"] = {
@@ -51,7 +51,7 @@ def less(line: Written, random: Random, *, named: bool = True) -> Written:
 
 
 def _part(data: Any, random: Random) -> Any:
-    """Some of a value."""
+    """Return a random part of a value."""
     if isinstance(data, list):
         return [_part(item, random) for item in data]
     if not isinstance(data, dict):
@@ -69,7 +69,7 @@ def _part(data: Any, random: Random) -> Any:
 
 
 def _part_of_pairs(pairs: list[Any], random: Random) -> Any:
-    """Some keys of a map, or some members of a bag, whose members are records in these tests."""
+    """Return some keys of a map, or some members of a bag. In these tests, the members of bags are records."""
     some = [pair for pair in pairs if random.random() < 0.6]
     if any(isinstance(key, dict) and "#tup" not in key for key, _ in pairs):
         return random.choice([{"#map": pairs}, {"#has": [member for member, _ in some]}])
@@ -80,7 +80,7 @@ def _part_of_pairs(pairs: list[Any], random: Random) -> Any:
 
 
 def write(folder: Path, logs: Sequence[Sequence[Written]]) -> list[Path]:
-    """The logs as files."""
+    """Write the logs to files and return their paths."""
     files = [folder / f"{place}.jsonl" for place in range(len(logs))]
     for file, lines in zip(files, logs, strict=True):
         file.write_text("".join(json.dumps(line) + "\n" for line in lines))
@@ -90,17 +90,17 @@ def write(folder: Path, logs: Sequence[Sequence[Written]]) -> list[Path]:
 def judged(
     model: Model[Any], folder: Path, logs: Sequence[Sequence[Written]], skip: int | None = None
 ) -> Validation:
-    """What validation says; the constants are those of the model."""
+    """Validate the logs with the model's constants."""
     given = tuple(f"{name}={value}" for name, value in constants_of(model).items() if isinstance(value, int))
     read = tuple(read_log(str(file)) for file in write(folder, logs))
     return validate(ValidationRequest(type(model), read, given, skip, Meter(Budget())))
 
 
-# -- the search without tricks --
+# -- the naive search --
 
 
 def says(said: Any, whole: Any) -> bool:
-    """Whether a part of a log is true of a whole value, both as JSON."""
+    """True if a partial logged value matches a complete one. Both are JSON."""
     if isinstance(said, dict) and "#has" in said:
         return all(member in whole["#set"] for member in said["#has"])
     if isinstance(said, dict) and isinstance(whole, dict) and "#map" in whole:
