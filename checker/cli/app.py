@@ -24,6 +24,7 @@ SECTIONS = {
         "simulate": "checker.cli.simulate",
         "prove": "checker.cli.prove",
         "replay": "checker.cli.replay",
+        "explain": "checker.cli.explain",
     },
     "Compare versions and variants": {
         "diff": "checker.cli.diff",

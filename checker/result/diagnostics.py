@@ -1,7 +1,7 @@
 """Stop reasons, warnings and notes as typed values.
 
-Logic reads the `code` of a diagnostic and never its text, so rewording a message cannot change a verdict. docs/results.md
-lists every code. Errors have codes of their own: see `checker.lang.errors.Problem`.
+Logic reads the `code` of a diagnostic and never its text, so rewording a message cannot change a verdict. codes.toml
+gives the meaning and the remedy of every code. Errors have codes of their own: see `checker.lang.errors.Problem`.
 """
 
 from __future__ import annotations

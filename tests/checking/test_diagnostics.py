@@ -5,8 +5,6 @@ from __future__ import annotations
 import copy
 import json
 import pickle
-import re
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -19,6 +17,7 @@ from checker.cli.verdict_cache import is_reproducible
 from checker.lang import Model, action, always, initial
 from checker.report.as_json import render
 from checker.report.unfinished import outlook
+from checker.result.codes import list_explanations
 from checker.result.diagnostics import Diagnostic, NoteCode, StopReason, WarningCode
 from checker.result.larger import WithLarger
 from checker.result.result import Result
@@ -28,7 +27,6 @@ from checker.tools.mutate import survival
 from checker.tools.mutate.mutants import mutants_of
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
-RESULTS_PAGE = Path(__file__).parents[2] / "docs" / "results.md"
 UNCLASSIFIED = (StopReason.OTHER, WarningCode.OTHER, NoteCode.OTHER)
 
 
@@ -67,7 +65,7 @@ def diagnostics(result: Result) -> list[Diagnostic]:
 
 
 def test_the_docs_list_exactly_the_codes_and_their_severities() -> None:
-    listed = re.findall(r"^\| `([a-z-]+)` \| (stop|warning|note) \|", RESULTS_PAGE.read_text(), re.M)
+    listed = [(each.code, each.severity) for each in list_explanations() if each.severity != "error"]
     codes = [*StopReason, *WarningCode, *NoteCode]
     assert sorted(listed) == sorted((code.value, Diagnostic(code, "").severity) for code in codes)
     assert len({code.value for code in codes}) == len(codes)

@@ -1,4 +1,4 @@
-"""How a mistake is drawn; and that docs/errors.md lists every code there is."""
+"""How a mistake is drawn; and that the registry has every error code."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from pathlib import Path
 
 from checker.lang.errors import Location, Problem
 from checker.report.errors import render_problem
+from checker.result.codes import list_explanations
 
 ROOT = Path(__file__).parents[2]
 RAISERS = {"Problem", "SpecError", "CallError", "subset_error", "_error", "_unbounded_error"}
@@ -96,11 +97,11 @@ def _texts(node: ast.expr) -> set[str]:
 
 
 def test_every_code_is_documented_with_its_remedy():
-    listed = set(re.findall(r"^\| `([a-z-]+/[a-z-]+)` \|", (ROOT / "docs/errors.md").read_text(), re.M))
-    used = codes()
+    listed = {each.code for each in list_explanations() if each.severity == "error"}
+    used = codes() | {"internal"}
     plain = {code for code in used if "*" not in code}
     patterns = [code.replace("*", "[a-z]+") for code in used if "*" in code]
     made = {code for code in listed if any(re.fullmatch(pattern, code) for pattern in patterns)}
-    assert sorted(plain - listed) == [], "codes that docs/errors.md lacks"
+    assert sorted(plain - listed) == [], "codes that checker/result/codes.toml lacks"
     assert sorted(listed - plain - made) == [], "codes that no longer exist"
     assert all(any(re.fullmatch(p, code) for code in listed) for p in patterns)
