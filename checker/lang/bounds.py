@@ -96,6 +96,17 @@ class Timeouts(Faults):
     """Lets calls fail, before or after their effect: `lost: Annotated[int, Timeouts("store.set")] = 1`.
 
     They raise `raises`. If that is `TimeoutError`, the code's own deadlines around such calls can expire too.
+
+    A target is a process, a service ("db", or "replicas" for all in a dict), or a method ("db.put"; for Redis, a
+    command in lower case). A fault must match one of the named processes, if any, and one of the named calls, if
+    any. The same holds for `Crashes` and `Cancellations`.
+
+    In a process whose coroutines are run, a deadline also expires without a fault in these cases:
+
+    - It is less than a millisecond away.
+    - The process waits for no call, no `until` and no shorter timer.
+    - It is at most four sleeps away, and the process sleeps that long.
+    - All processes are blocked.
     """
 
     def __init__(self, *targets: str, raises: type[Exception] = TimeoutError) -> None:
@@ -107,7 +118,13 @@ class Crashes(Faults):
 
 
 class Cancellations(Faults):
-    """Cancels the task of a process at any await: `cancels: Annotated[int, Cancellations("client")] = 1`."""
+    """Cancels the task of a process at any await: `cancels: Annotated[int, Cancellations("client")] = 1`.
+
+    The process may end with `CancelledError`. A call that is cancelled in the step that made it stays in flight,
+    even without `late`. On Python 3.11, that includes a call whose `wait_for` expires at once. So a spec that
+    passes when it is lowered can fail with a late effect when it is run. Declare `late` to look for such bugs on
+    every engine.
+    """
 
 
 @frozen
@@ -115,6 +132,16 @@ class Pauses:
     """Lets the clock jump before a process reads it: `pauses: Annotated[int, Pauses(seconds=60)] = 1`.
 
     A model whose coroutines are run has one pause of 30 days, unless a constant has this marker.
+
+    A value of 0 turns pauses off. Each process has its own clock and pauses, until a reading reaches the state or a
+    service. All processes then share one clock. In place of a pause, two readings of it can fall in the same
+    millisecond.
+
+    A reading that a module has stored on import is moved to the start of the virtual clock. Such readings are
+    recognised by their values, and an integer that may be a deadline is left alone.
+
+    Blocking processes are searched without pauses first, and then with them within a budget that `--max-states`
+    raises.
     """
 
     seconds: float = 30 * 86_400

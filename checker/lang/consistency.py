@@ -70,7 +70,20 @@ class Consistency:
 
 
 class Linearizable(Consistency):
-    """Every request seems to take effect at one moment between its arrival and its reply."""
+    """Every request seems to take effect at one moment between its arrival and its reply.
+
+    Write `atomic = Linearizable(Register)` in the model. The following also holds for `Sequential` and `Causal`.
+
+    - The class has one method, or one named `apply`, which takes a request and returns the reply. If requests have
+      a `RequestId`, it copies that to the reply.
+    - The declaration becomes an invariant with the name that it is assigned to. `atomic = None` removes it in a
+      variant.
+    - Each class of request must get a reply in some behaviour, or the check would be empty. That is a generated
+      property such as `read_is_answered`. Set it to None if the request never gets one.
+    - The simulator makes nine requests, or five for `Causal`. Each needs an id of its own, and `RequestId[int]` has
+      `largest_int` + 1 of them.
+    - `quorate cluster torture` checks the replies of real nodes too; for `Causal`, only the first seven.
+    """
 
     title, test = "linearizable", "has_total_order({}, True)"
 
@@ -84,7 +97,10 @@ class Linearizable(Consistency):
 
 
 class Sequential(Consistency):
-    """All requests seem to take effect in one order, which keeps that of the requests at each node."""
+    """All requests seem to take effect in one order, which keeps that of the requests at each node.
+
+    The node that was asked is the client's session. See `Linearizable` for the use.
+    """
 
     title, test = "sequentially consistent", "has_total_order({}, False)"
 
@@ -94,7 +110,10 @@ class Sequential(Consistency):
 
 
 class Causal(Consistency):
-    """Every request sees the earlier ones at its node, and all that the requests which it sees have seen."""
+    """Every request sees the earlier ones at its node, and all that the requests which it sees have seen.
+
+    Each reply must follow from some order of the requests that it sees. See `Linearizable` for the use.
+    """
 
     title, test, max_simulated = "causally consistent", "has_causal_order({})", 5
 

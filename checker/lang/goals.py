@@ -25,6 +25,15 @@ class Goal:
 
     Goals are pursued in the order of their definition. A subclass inherits them, and `name = None` removes one.
     A function whose first parameter is `self` also gets the model.
+
+    Put `converges` before `answers` if replicas must converge without a new write, and after it otherwise.
+    `--property` selects a goal, and `--no-temporal` skips them all.
+
+    `connected` says which groups must reach the goal on their own: "majority", "all", a minimum number of nodes, or
+    `lambda w, nodes: ...` for other quorums. The default is "all" for `converges`, and "majority" for the others.
+
+    A needless election can hide a stall if the heartbeat changes the leader's state. `quorate replay` leaves a goal
+    undecided.
     """
 
     kind: Literal["answers", "grows", "converges", "reaches"]
@@ -48,7 +57,11 @@ class Goal:
 
         The reply comes from the node that was asked. It has the request's `RequestId` or, if clients choose their own
         ids, the same value in the field that `matching` names. With `all_accepted`, the connected nodes must also answer
-        each earlier request that they have accepted since their last crash.
+        each earlier request that they have accepted since their last crash. That is not the default, because a
+        deposed leader may rightly drop a request.
+
+        Each simulated run ends with one request, sometimes just after another. If `where` rejects the reply, such
+        as a redirection, the client asks again: at any node, or with `everywhere` at the same one.
         """
         return Goal(
             "answers",

@@ -209,6 +209,15 @@ def process(
     `fair=True` assumes that the process eventually takes a step if it stays able to (weak fairness), and
     `fair="strong"` if it is able to infinitely often. With `restart=True` it starts again after a crash. With
     `daemon=True` it counts as ended whenever it waits for a false condition, like an idle server.
+
+    A daemon that polls counts as ended once no process can make it succeed.
+
+    The state must derive from `Shared`, or be a dataclass that is not frozen. A subclass of the model can override
+    a process, and inherits its options if it leaves out the decorator.
+
+    If the coroutines are run, fairness forces each ready callback, sleep, call and job of `to_thread` to finish,
+    and each `until` whose condition stays true. It forces no fault, no late effect, and no deadline that needs a
+    fault. A timer that is always set anew may never fire.
     """
     strength: Strength | None = "weak" if fair is True else fair or None
     role = Role("process", fair=strength, restart=restart, daemon=daemon)
@@ -218,7 +227,14 @@ def process(
 
 
 def at_end(function: Predicate) -> Predicate:
-    """Mark a predicate that must hold whenever all processes have ended and no call is in flight."""
+    """Mark a predicate that must hold whenever all processes have ended and no call is in flight.
+
+    A process has ended when it has returned, or has crashed and does not restart. Actions may still be enabled
+    then, so the predicate must hold before and after them.
+
+    The model also gets the `sometimes` property `processes_end`: the processes can end without a crash and, unless
+    the code sets a deadline, without a timeout. To say that they always end takes a temporal property.
+    """
     return _mark(function, Role("at_end"))
 
 
@@ -245,6 +261,13 @@ def temporal(function: Specified) -> Specified:
     """Mark a method that returns a temporal formula, which must hold for every fair behaviour.
 
     The formula must hold for all values of the method's parameters, which range over their types.
+
+    Symmetry reduction applies only to sorts whose members the formula treats alike. Behaviours stay inside the
+    `@boundary`, so `always(p)` says nothing about states outside it; an `@always` property is checked there too. A
+    step beyond a bound still counts as enabled, so a bound never makes it fair to stop.
+
+    A lambda captures the values of enclosing variables, but not module variables or the contents of lists. It is an
+    error if one of those changes after the formula is built.
     """
     return _mark(function, Role("temporal"))
 
@@ -266,7 +289,8 @@ def lemma(function: Predicate) -> Predicate:
     """Mark an auxiliary invariant, which helps to prove the properties but is not itself a requirement.
 
     A proof assumes the lemma before each step and proves it afterwards. A search skips it unless requested,
-    and then checks it like `@always`. A `Service` can have lemmas too, which take only `self`.
+    and then checks it like `@always`. A `Service` can have lemmas too, which take only `self`. Each field that
+    holds the service gets them: `ids_are_past` of the field `orders` is `orders_ids_are_past`.
     """
     return _mark(function, Role("lemma"))
 

@@ -204,7 +204,18 @@ class BaseNode:
         self._effects.append(Reply(copy_value(value)))
 
     def set_timer(self, name: str, ticks: int | None = None) -> None:
-        """Start or restart the timer whose handler has this name. It fires once: after `ticks`, or else at any time."""
+        """Start or restart the timer whose handler has this name. It fires once: after `ticks`, or else at any time.
+
+        Ticks pass at all nodes at once, and time cannot pass a timer that is due. If the timer's step would exceed
+        a bound, the behaviour ends there, so raise the bounds if a `sometimes` property is not reached.
+
+        The state holds the remaining ticks, and no absolute time. A trace shows them as a field such as
+        `release_timer`. A property or a lemma reads them with `node.ticks_left("release")`, which counts down to
+        `-drift` and is None unless the timer is running. A handler cannot read them.
+
+        The unbounded network does not apply if the model has a `max_delay`, or a property calls `ticks_left`. A
+        proof for any size ignores `max_delay`, unless a lemma reads `w.deadlines`.
+        """
         self._require_timer(name)
         self._set_countdown(name, ticks)
         self._effects.append(SetTimer(name))
@@ -339,6 +350,9 @@ class Role(BaseNode):
 
     `count` is the number of such nodes, or the name of a constant: `class Coordinator(Role, count=1)`. One role
     has no count, and gets the remaining nodes.
+
+    A proof for any size keeps the counts, so it covers any number of the role that has none. A running cluster
+    assigns the roles in the order of the union, so `n1` is the coordinator.
     """
 
     _roles: Durable[Map[NodeId, Annotated[int, Between(0, MAX_ROLES - 1)]]]

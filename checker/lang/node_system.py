@@ -42,6 +42,19 @@ else:
 
         The argument is a subclass of `BaseNode`, or a union of subclasses of `Role`. An optional second one is the
         class of the history variable. `class Broken(Raft, System[Careless])` is a variant with other nodes.
+
+        The constants are `nodes`, which is 3, `disk_losses`, `drift`, `max_delay`, and those of `Cluster`. Declare
+        a node's `Constant` in the model too if a property reads it. If `disk_losses` is not 0, a proof must hold
+        for any number of lost disks. A model cannot override `boot`, and one with roles or an `Ordering` cannot use
+        `boot` or `boots`.
+
+        To record the past, give `System[Server, History]` and `SystemState[Server, History]` a dataclass whose
+        fields have defaults, and define `remember(self, history, me, before, after)` in the model. It returns the
+        history after a step has taken the node `me` from `before` to `after`. It is not called for a crash. A
+        subclass may add a history.
+
+        Fairness names the generated actions, as in `strongly_fair(self.timer_fires, n)`, or
+        `strongly_fair(self.network_delivers, packet)` for each of `self.every(Packet[NodeId, Grant])`.
         """
 
         def __class_getitem__(cls, given: Any) -> Any:

@@ -74,6 +74,14 @@ class Service(Shared):
 
     Other processes can run before the effect of a call, and between the effect and the reply. Arguments and
     results are copied. A method may begin with `await until(...)`, and cannot wait anywhere else.
+
+    A method may choose, raise, and call other methods of the same service. An exception reaches the caller with the
+    reply, and changes that the method made before it raised are kept. A service is a field of the state, or an item
+    of a dict or list in it.
+
+    A plain `def` method is part of the caller's step. Two calls of such methods without an await between them give
+    the warning `blocking-calls`. Calls are matched by name, so rename the method if the warning points at another
+    object's.
     """
 
     __quorate_external__: ClassVar[bool] = False

@@ -129,6 +129,12 @@ class Shared:
         """In a lemma: True if the process `who` waits at an await, such as "client.read", or is at "client.done".
 
         For a process without an identity, leave out `who`, also in `local_at` and `calls_at`.
+
+        An await is named by its label, or else by what it calls: "swap", or "increment_swap" inside the coroutine
+        `increment`. A reply that is a step of its own is "swap_returns", and a repeated name gets "_2", "_3" and so
+        on. After an uncaught exception, the process is at "client.failed". Write each name as a literal or a
+        constant, or pass it to a helper. A subclass that changes a process has other awaits, so keep such lemmas in
+        a subclass of their own.
         """
         raise TypeError("waits_at(...) works only on the whole state of a model that has processes")
 

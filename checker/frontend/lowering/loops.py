@@ -1,4 +1,10 @@
-"""Lowers `while` and `for`. A `for` that awaits gets a cursor in variables; any other stays a Python loop."""
+"""Lowers `while` and `for`. A `for` that awaits gets a cursor in variables; any other stays a Python loop.
+
+A proof for any size covers a loop without an await if no iteration reads what another writes. The loop may add to
+or remove from a set, append to a local list, compute a sum, a maximum or a flag, change the item's own entry in a
+dict, or search. It may not fill a local dict, sort, store the list that it has built, or repeat more than 32 times
+as a `while`.
+"""
 
 from __future__ import annotations
 

@@ -32,6 +32,27 @@ class PostgresServer(Service):
     `setup` creates the schema and the first rows. It is SQL, or a function that connects in the same way.
 
     `rows` has the committed rows of each table, as dicts in the order of the primary key. Only statements change it.
+
+    Its values are as in `to_json`, with `Decimal` for fractions. A model has one such server. `setup` may read
+    files, and runs once in each Python process.
+
+    Any waiter in a deadlock can be its victim. With `lock_timeout` or `statement_timeout`, any wait for a lock can
+    time out. `now()` is the time of `BEGIN`, on the clock that all processes share. If a write reads other rows,
+    other sessions can commit between its snapshot and its lock. The target "db.commit" includes the commit of a
+    statement outside a transaction.
+
+    Besides changes to the schema, temporary tables, `TRUNCATE`, `COPY` and `LISTEN`, these are refused: `currval`,
+    a lock in `ACCESS EXCLUSIVE` mode, and a result that differs when the statement runs again, such as `xmin`.
+    `CREATE ... IF NOT EXISTS` works for what `setup` has created. A limit that a statement of an installed package
+    meets is a note, and not a warning.
+
+    Blocking processes need `os.fork`. They can share a model with `async def` processes, but only they reach the
+    server. Each has its own globals, which are new after a crash, and iterates over the sets that it builds in one
+    of two orders. A connection that was opened on import is dead in a process. A pool with threads of its own, such
+    as psycopg's `ConnectionPool`, is refused; its `AsyncConnectionPool` works with `min_size=1`.
+
+    The server listens only on a Unix socket in a new folder, and both are removed when Python ends. If Quorate runs
+    as root, the server runs as `postgres` or `nobody`.
     """
 
     __quorate_external__: ClassVar[bool] = True

@@ -37,6 +37,44 @@ class RedisServer(Service):
     `data` maps each key to a `str` (`bytes` if it is not UTF-8), a list, a set, a dict of strings for a hash, a
     dict of floats for a sorted set, or a stream. `ttls` has the milliseconds that a key was last given to live.
     Both can be passed to the constructor. Keys expire only if the model has an action that calls `tick()`.
+
+    A stream has `entries`, `last_id` and `groups`. A group has `pending`, from each id to its consumer and number
+    of deliveries.
+
+    Redis reads the clock of the processes, which stands still until the code depends on it:
+
+    - `TIME`, `TTL` and its variants, and `EXPIRE` with `GT` or `LT` start the clock. A key has at least 1 ms left
+      until `tick()` removes it. On a clock that stands still, a script sees the whole time to live, with a warning.
+    - `EXPIREAT` with a time in the past deletes the key. `XADD *` uses the current millisecond. Neither starts the
+      clock.
+    - A blocking command that returns nil moves the clock by its timeout. If the code reads times to live, `tick()`
+      moves it to the key's expiry.
+
+    The client differs from a real connection, or needs care, in these ways:
+
+    - `WATCH` fails after any write, even of the same value, and after expiry. Blocked clients are served in any
+      order.
+    - A fault or a cancellation closes the connection, which drops the rest of a pipeline and any unread messages.
+    - `get_message()` without a timeout may miss a message that is in flight. `push_handler_func` is not called.
+    - A script from `register_script` is loaded and run in one call. Any other `EVALSHA` needs the script to be
+      loaded.
+    - `socket_timeout` acts like `asyncio.timeout` around a command that can block for at least as long.
+    - Retries have no pause. `Redis.from_url` and pools do not retry by default, so pass `retry=None` to check such
+      code.
+    - There is no handshake, so `client_name` and `health_check_interval` have no effect.
+
+    In a blocking process, all addresses and `db` numbers share the same keys, with a warning. If the state has
+    several servers, only `client()` works. `redis.asyncio` is redirected too, but a call blocks every task of the
+    process. A command may still run if its connection is closed before the reply is read. `PubSub.run_in_thread` is
+    an error.
+
+    Some commands are not functions of the keys, also inside scripts:
+
+    - `SPOP`, `SRANDMEMBER` and `RANDOMKEY` have every outcome, up to 120. Lua's `math.random` has one seed.
+    - Commands that list keys, fields or members return them sorted.
+    - For `XCLAIM`, `XAUTOCLAIM` and `XPENDING`, either all pending entries are idle for long enough, or none is.
+    - `INFO` describes a standalone 7.0.0 without statistics, and `CLIENT LIST` has only the connection itself.
+    - `HRANDFIELD`, `ZRANDMEMBER`, `SORT ... BY`, sharded pub/sub and `redis.setresp(3)` are not supported.
     """
 
     __quorate_external__: ClassVar[bool] = True
