@@ -12,7 +12,7 @@ T = TypeVar("T")
 
 
 class Chance:
-    """Choices among so many; the first is the simplest."""
+    """Picks one of a number of choices. The first is the simplest."""
 
     def __init__(self, below: Callable[[int], int]) -> None:
         self.below = below

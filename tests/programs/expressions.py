@@ -50,7 +50,7 @@ class Expressions:
 
     @contextmanager
     def knowing(self, names: dict[str, Kind], *, ordered: bool = True) -> Iterator[None]:
-        """With more names in scope, or known names narrowed."""
+        """Add names to the scope, or narrow the types of known names."""
         before, was_ordered = self.scope, self.ordered
         hidden = {path for path in before if any(path.startswith(name + ".") for name in names)}
         self.scope = {**{p: k for p, k in before.items() if p not in hidden}, **dict(self.paths(names))}
@@ -81,7 +81,7 @@ class Expressions:
     # -- any kind --
 
     def make(self, kind: Kind, depth: int) -> str:
-        """An expression of a kind."""
+        """An expression of a type."""
         leaves = [path for path, known in self.scope.items() if known.loose == kind.loose]
         simple: list[Make] = []
         if leaves:
@@ -139,7 +139,7 @@ class Expressions:
             return f"Map({{{name}: {self.make(kind.value, depth)} for {name} in {keys}}})"
 
     def held(self, kind: Kind) -> str:
-        """A value to work on: one in scope, whose type is known, if there is any."""
+        """An operand, preferably a variable in scope, since its type is known."""
         known = [path for path, other in self.scope.items() if other.loose == kind.loose]
         return self.chance.of(known[::-1]) if known else ""
 
@@ -147,7 +147,7 @@ class Expressions:
         return f"self.every({kind.loose})"
 
     def compound(self, kind: Kind, depth: int) -> list[Make]:
-        """Ways to make an expression of parts."""
+        """The ways to build a compound expression."""
         found: list[Make] = [lambda: self.choice(kind, depth)]
         found += [
             lambda p=p, k=k: self.get(p, k, depth) for p, k in self.known(Map) if k.value.loose == kind.loose
@@ -296,7 +296,7 @@ class Expressions:
             return " ".join([self.make(kind, depth), *clauses])
 
     def clause(self, depth: int) -> tuple[dict[str, Kind], str, bool]:
-        """Names, the collection they range over, and whether in an order."""
+        """Loop variables, the collection that they range over, and whether it is ordered."""
         one, other = self.fresh("x"), self.fresh("x")
         options: list[Callable[[], tuple[dict[str, Kind], str, bool]]] = []
         for path, kind in self.scope.items():
@@ -316,7 +316,7 @@ class Expressions:
         return {one: item}, domain, in_order
 
     def domain(self, depth: int) -> tuple[str, Kind, bool]:
-        """A collection to range over, what it holds, and whether in an order."""
+        """A collection to iterate over, its item type, and whether it is ordered."""
         options: list[Callable[[], tuple[str, Kind, bool]]] = [
             lambda: (self.every(NODE), NODE, False),
             lambda: (self.every(COLOR), COLOR, False),

@@ -68,7 +68,7 @@ def _predicates(declaration: Declaration) -> tuple[Property, ...]:
 
 
 class WrongError(BaseException):
-    """The interpreter raised something that it has no reason to raise."""
+    """The interpreter raised an exception other than `Stuck`."""
 
 
 def _only_stuck(function: Callable[..., Any]) -> Callable[..., Any]:

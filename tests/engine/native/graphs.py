@@ -40,7 +40,7 @@ Question = tuple[Automaton, tuple[Constraint, ...]]
 
 @frozen
 class Drawn:
-    """A graph as plain lists: of each state its atoms, its enabled marks, its steps; and the first ones."""
+    """A graph as plain lists: the atoms, enabled marks and steps of each state, and the initial states."""
 
     states: list[Any]
     atoms: list[int]
@@ -52,7 +52,7 @@ class Drawn:
 
 @frozen
 class Compared:
-    """What one search has given: the graph as generated code and as CPython make it."""
+    """The graph of one search, as built by generated code and by CPython."""
 
     native: Drawn
     python: Drawn
@@ -63,7 +63,7 @@ class Compared:
 
     @property
     def sorted(self) -> bool:
-        """Whether the edges of each state are in the order of targets and labels, each once."""
+        """True if each state's edges are sorted by target and label, without duplicates."""
         _, offsets, targets, labels, *_ = self.arrays
         edges = list(zip(targets, labels, strict=True))
         parts = [edges[a:b] for a, b in pairwise(offsets)]

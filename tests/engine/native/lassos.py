@@ -126,7 +126,7 @@ def wrong(path: Path, listed: ExplicitGraph, formula: Normal | None, fair: Seque
 
 
 class _Lasso:
-    """The letters of a path, position by position, and where it goes on."""
+    """The letters at each position of a lasso, and the position that follows each."""
 
     def __init__(self, path: Path, listed: ExplicitGraph) -> None:
         places = len(path.states) if path.stops else len(path.states) - 1
@@ -140,13 +140,13 @@ class _Lasso:
         self.round = range(path.loop, places)
 
     def fair(self, one: Constraint) -> bool:
-        """Whether the round is fair."""
+        """True if the loop satisfies a fairness constraint."""
         on = [self.letters["enabled"][place] >> one.mark & 1 for place in self.round]
         taken = any(self.letters["taken"][place] >> one.mark & 1 for place in self.round)
         return taken or not (all(on) if one.strength == "weak" else any(on))
 
     def true(self, formula: Normal) -> list[bool]:
-        """Where a formula is true."""
+        """Evaluate a formula at every position."""
         places = range(len(self.after))
         match formula:
             case Bit(kind, number, positive):

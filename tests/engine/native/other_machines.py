@@ -48,7 +48,7 @@ def complaints(
 
 
 class _Made(BaseException):
-    """The C of a model, before anybody compiles it."""
+    """Carries a model's generated C out of a check, before it is compiled."""
 
 
 def c_of(model: Any, monkeypatch: pytest.MonkeyPatch) -> str:

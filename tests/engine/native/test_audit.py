@@ -59,7 +59,7 @@ def test_a_differing_predicate_is_detected() -> None:
 
 
 class Recorder:
-    """Stands for the validation of symmetry, and records what the audit hands to it."""
+    """Replaces the symmetry validator, and records what the audit passes to it."""
 
     def __init__(self) -> None:
         self.calls: list[tuple[Any, Any]] = []

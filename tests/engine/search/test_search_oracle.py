@@ -42,7 +42,7 @@ def graphs(draw: st.DrawFn, *, walls: bool = True) -> Graph:
 
 
 class Explored:
-    """What the plainest breadth-first search finds in a graph."""
+    """The result of a naive breadth-first search of a graph."""
 
     def __init__(self, graph: Graph) -> None:
         self.generated = 0
@@ -62,7 +62,7 @@ class Explored:
             self.stuttering |= {v for v in waiting if graph.out_of(At(v))}
 
     def see(self, graph: Graph, reached: list[int], level: int) -> Iterator[int]:
-        """Count what was generated, check it, and let through what lies inside the boundary."""
+        """Count and check generated states, and pass on those inside the boundary."""
         self.generated += len(reached)
         self.forbidden_at |= {level for v in reached if v in graph.forbidden}
         self.outside += sum(v in graph.walls for v in reached)

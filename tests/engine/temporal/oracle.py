@@ -43,7 +43,7 @@ State = Any
 
 @frozen
 class Step:
-    """A step that changes the state; one that is not `inside` leaves the bounds, so none can take it."""
+    """A step that changes the state. Unless it is `inside`, it leaves the bounds and no behaviour can take it."""
 
     before: State
     action: str
@@ -58,7 +58,7 @@ Position = tuple[State, Step | None]
 
 @frozen
 class Graph:
-    """All behaviours of a model: where they begin, and the steps out of each state, nearest states first."""
+    """A model's state graph: the initial states, and the steps from each state, in breadth-first order."""
 
     initial: tuple[State, ...]
     steps: dict[State, tuple[Step, ...]]
@@ -69,15 +69,15 @@ class Graph:
         return [position] if step is None else self.positions(step.after)
 
     def positions(self, state: State) -> list[Position]:
-        """What a behaviour may do in a state."""
+        """The positions that a behaviour may have in a state."""
         return [(state, None), *((state, step) for step in self.steps[state] if step.inside)]
 
     def can(self, steps: Taken[Any], state: State) -> bool:
-        """Whether one of some steps is enabled."""
+        """True if any of the given steps is enabled."""
         return any(matches(steps, step) for step in self.steps[state])
 
     def takes(self, steps: Taken[Any], taken: Step) -> bool:
-        """Whether a step is one of some steps: whichever way it is made, for it is a pair of states."""
+        """True if a step matches the given steps. A step is a pair of states, so any action that makes it counts."""
         return any(matches(steps, way) for way in self.steps[taken.before] if way.after == taken.after)
 
 
@@ -143,14 +143,14 @@ def fairness_of(declaration: Declaration) -> list[Fair[Any]]:
 
 @frozen
 class Lasso:
-    """A behaviour: some positions, of which those from `loop` on come again and again."""
+    """A behaviour as a list of positions, of which those from `loop` on repeat forever."""
 
     graph: Graph
     positions: tuple[Position, ...]
     loop: int
 
     def is_fair(self, fair: Fair[Any]) -> bool:
-        """Whether it satisfies an assumption."""
+        """True if the behaviour satisfies a fairness assumption."""
         around = self.positions[self.loop :]
         taken = any(step is not None and self.graph.takes(fair.steps, step) for _, step in around)
         enabled = [self.graph.can(fair.steps, state) for state, _ in around]
@@ -162,7 +162,7 @@ class Lasso:
         return [*range(at, last), *range(self.loop, min(at, last))]
 
     def true(self, formula: Formula[Any], at: int = 0) -> bool:
-        """Whether a formula is true at a position."""
+        """True if a formula holds at a position."""
         state, step = self.positions[at]
         match formula:
             case Now(predicate):

@@ -40,7 +40,7 @@ Node = tuple[int, int]
 
 @frozen
 class Condition:
-    """Where a path stays in the end, and where it is again and again: sets of position numbers."""
+    """Sets of positions: those in which a path eventually stays, and those that it visits infinitely often."""
 
     stays: frozenset[int]
     again: tuple[frozenset[int], ...] = ()
@@ -157,8 +157,10 @@ class _Tableau:
         raise AssertionError(formula)
 
     def _kept(self, formula: Formula[Any]) -> dict[int, int]:
-        """For each position, the guesses with which a formula's promise is kept or was not made: one that
-        says "at some time", or whose negation does."""
+        """For each position, the guesses under which a formula's eventuality is fulfilled or not pending.
+
+        The eventuality belongs either to the formula or to its negation.
+        """
 
         def at(k: int) -> int:
             true = self.truth(formula, k)
@@ -190,7 +192,7 @@ class _Tableau:
                 waiting += self.arcs[node]
 
     def _guessing(self, k: int) -> dict[int, list[int]]:
-        """What must have been guessed before a position, by what is guessed at it."""
+        """Group the guesses at a position by the guess that must have been made before them."""
         if k not in self._sources:
             found: dict[int, list[int]] = {}
             for guess in range(1 << len(self.guessed)):
@@ -200,7 +202,7 @@ class _Tableau:
         return self._sources[k]
 
     def conditions(self, fair: Fair[Any], true: bool) -> list[Condition]:
-        """The ways for fairness to be kept, or not to be."""
+        """The alternative conditions under which a fairness formula holds, or fails."""
         every = range(len(self.positions))
         enabled = frozenset(k for k in every if self.graph.can(fair.steps, self.positions[k][0]))
         taken = frozenset(k for k in every if (s := self.positions[k][1]) and self.graph.takes(fair.steps, s))
@@ -212,7 +214,7 @@ class _Tableau:
         return [Condition(everywhere - taken, (enabled,))]
 
     def has_path(self, conditions: Iterable[Condition]) -> bool:
-        """Whether a path from the beginning keeps every promise, and all conditions."""
+        """True if some path from an initial node fulfils every eventuality and all conditions."""
         wanted = list(conditions)
         hull = {node for node in self.arcs if all(node[0] in one.stays for one in wanted)}
         goals: list[Callable[[Node], bool]] = [
@@ -228,14 +230,14 @@ class _Tableau:
                 return bool(hull)
 
     def _to(self, goal: set[Node], within: set[Node]) -> set[Node]:
-        """The nodes from which a way within a set leads to a goal."""
+        """The nodes from which a goal is reachable within a set."""
         found = set(goal)
         while more := self._before(found, within) - found:
             found |= more
         return found
 
     def _before(self, targets: set[Node], within: set[Node]) -> set[Node]:
-        """The nodes of a set that have an arc to some nodes."""
+        """The nodes of a set that have an arc to any of the given nodes."""
         return {node for node in within if any(arc in targets for arc in self.arcs[node])}
 
 

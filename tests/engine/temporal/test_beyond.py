@@ -377,8 +377,7 @@ def test_a_cut_loop_is_found_in_a_graph_without_cycles(engine: str) -> None:
 
 @plain
 class Open(Graph):
-    """All behaviours of a model, and those that leave the bounds: the step that left comes again and again, and
-    the state stays as it was."""
+    """A graph that adds the behaviours that leave the bounds: the leaving step repeats, and the state stays fixed."""
 
     def follows(self, position: Position) -> list[Position]:
         step = position[1]

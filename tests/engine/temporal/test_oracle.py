@@ -168,7 +168,7 @@ def test_no_short_lasso_refutes_a_claim_that_holds(case: Case) -> None:
 @settings(max_examples=60, deadline=None, suppress_health_check=QUIET)
 @given(cases)
 def test_the_whole_check_agrees_with_the_oracle(case: Case) -> None:
-    """`check` gives the oracle's verdict, and the oracle confirms its lassos and hints."""
+    """`check` gives the oracle's verdict, and the oracle confirms its fairness hints."""
     formula = case.meant(case.walk)
     assume(guesses(formula) <= MOST_GUESSES)
     result = check(case.model(), engine="python", deadlock=False)
@@ -230,7 +230,7 @@ def test_a_step_beyond_the_bounds_is_enabled_whatever_its_next_state_condition()
 
 
 class Lying(ExplicitGraph):
-    """A graph that finds a lasso where there is none that refutes anything."""
+    """A graph whose search returns a lasso that is not a counterexample."""
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint]) -> Path | None:
         """To stop at once."""

@@ -229,7 +229,7 @@ TWO = ("and", "or", "implies", "until", "weak until", "leads to")
 
 @frozen
 class Case:
-    """A walk, what it is asked, and what it assumes: fairness of whole actions, and further fairness."""
+    """A `Walk`, a property to check, and its fairness: that of whole actions, and further assumptions."""
 
     walk: Walk
     claim: Tree
@@ -242,15 +242,15 @@ class Case:
         return formula(model, self.claim)
 
     def meant(self, model: Walk) -> Formula[At]:
-        """The same, with nothing in it that Python looks up late: for the oracle."""
+        """The same formula without late-binding closures, for the oracle."""
         return formula(model, self.claim, loops=False)
 
     def assumed(self, model: Walk) -> Formula[At]:
-        """What else is assumed."""
+        """The further fairness assumptions."""
         return all_of(*(formula(model, tree) for tree in self.fair))
 
     def declaration(self) -> Declaration:
-        """The model with its property and its fairness, without the cost of reading a class anew."""
+        """The declared model with its property and fairness, without the cost of declaring a new class."""
         read = evolve(_DECLARED, model=self.walk)
         marks = {name: (strength, each) for name, strength, each in self.marked}
         actions = tuple(

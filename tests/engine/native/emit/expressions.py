@@ -78,7 +78,7 @@ KINDS: list[FiniteType] = [
 
 
 class Grammar:
-    """Makes expressions, with `environment` as what their free names stand for."""
+    """Generates expressions. `environment` holds the values of their free variables."""
 
     def __init__(self, seed: int) -> None:
         self.random = Random(seed)
@@ -118,26 +118,26 @@ class Grammar:
     # -- expressions --
 
     def expression(self, kind: FiniteType, depth: int) -> Expr:
-        """An expression of a type, nested no deeper than so."""
+        """An expression of a type, with a limited nesting depth."""
         if depth <= 0 or self.random.random() < 0.1:
             return self.leaf(kind)
         rows = [*ANY, *OF.get(type(kind), [])]
         return self.random.choice(rows)(self, kind, depth - 1)
 
     def leaf(self, kind: FiniteType) -> Expr:
-        """A name, if there is one of that type, or a constant."""
+        """A variable of the type, if there is one, or a constant."""
         fitting = [name for name, known in self.known if known == kind]
         if fitting and self.random.random() < 0.75:
             return Local(self.random.choice(fitting[-4:]), type=kind)
         return n.Literal(self.constant(kind), type=kind)
 
     def fresh(self, hint: str) -> str:
-        """A name that nothing else has."""
+        """A unique variable name."""
         self.count += 1
         return f"{hint}_{self.count}"
 
     def inside(self, names: list[tuple[str, FiniteType]], make: Callable[[], Any]) -> Any:
-        """Something made while more names are known."""
+        """Generate something with additional variables in scope."""
         before = self.known
         self.known = [*before, *names]
         made = make()
@@ -145,7 +145,7 @@ class Grammar:
         return made
 
     def domain(self, depth: int) -> tuple[Expr, FiniteType]:
-        """Something to range over, and the type of what it gives."""
+        """A collection to iterate over, and the type of its items."""
         kinds = [kind for kind in KINDS if isinstance(kind, SeqType | SetType | BagType | MapType)]
         kind = self.random.choice(kinds)
         item = kind.key if isinstance(kind, MapType) else kind.item  # type: ignore[union-attr]
@@ -164,7 +164,7 @@ class Grammar:
         return self.expression(kind, depth), item
 
     def qualifiers(self, depth: int, then: Callable[[], Any], *, ordered: bool = False) -> tuple[Any, Any]:
-        """Loops, conditions and names, and something made with what they bind."""
+        """Generate loops, filters and bindings, and a body that may use their variables."""
         domain, item = self.domain(depth)
         while ordered and not isinstance(domain.type, SeqType):
             domain, item = self.domain(depth)

@@ -61,7 +61,7 @@ def functions(cases: Sequence[tuple[Expr, Any]], environment: dict[str, Any]) ->
 
 
 class Unfolded(Unit):
-    """A unit that leaves everything to C; with known arguments all of it could be computed beforehand."""
+    """A unit without constant folding, which would otherwise evaluate the cases before C sees them."""
 
     def should_fold(self, node: Expr) -> bool:
         """Disable constant folding."""

@@ -51,7 +51,7 @@ BOOL = BoolType()
 
 
 class Escape(Exception):
-    """C gave up, or Python says that it must."""
+    """The C code escaped, or the Python equivalent requires it to."""
 
 
 def roomiest(layouts: Layouts, kind: FiniteType) -> FiniteType:
@@ -85,9 +85,9 @@ def roomiest(layouts: Layouts, kind: FiniteType) -> FiniteType:
 
 @frozen
 class Operation:
-    """An operation to call: its name and kinds, what its C parameters hold, and what comes out.
+    """An operation to call: its name, its types, and the types of its C parameters and result.
 
-    `place` is the parameter that is changed in place and comes out, if there is one.
+    `place` is the parameter that is updated in place and returned, if there is one.
     """
 
     name: str
@@ -127,15 +127,15 @@ class Library:
         return self._codecs[kind]
 
     def carrier(self, kind: FiniteType) -> FiniteType:
-        """The type as which values of a type are carried."""
+        """The type that is used to pass values of a type to C."""
         return NUMBER if kind == INT else roomiest(self.layouts, kind)
 
     def carries(self, kind: FiniteType, value: Any) -> bool:
-        """Whether a value is not too large for the tests to carry."""
+        """True if a value fits the carrier type."""
         return self.carrier(kind).fault(value) is None
 
     def words(self, kind: FiniteType, value: Any) -> tuple[int, ...]:
-        """A value as words."""
+        """Pack a value into words."""
         words = self.codec(kind).encode(value)
         assert words is not None, f"{value!r} is too much for {self.carrier(kind)}"
         return words

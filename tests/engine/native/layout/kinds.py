@@ -61,7 +61,7 @@ def record(name: str, *kinds: FiniteType) -> RecordType:
 
 
 class Maker:
-    """Draws types; `deep` says how many levels of containers there may be."""
+    """Generates random types. `deep` limits the nesting of containers."""
 
     def __init__(self, seed: int) -> None:
         self.random = Random(seed)

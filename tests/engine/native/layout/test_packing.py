@@ -59,13 +59,13 @@ class Packing:
         self.library = compiled(PRELUDE + self.layouts.definitions() + "\n".join(functions), folder)
 
     def again(self, kind: RecordType, words: tuple[int, ...]) -> tuple[int, ...]:
-        """What C makes of words that it unpacks and packs again."""
+        """Unpack and repack words in C."""
         out = (ctypes.c_uint64 * len(words))()
         self.library[f"again_{self.kinds.index(kind)}"]((ctypes.c_uint64 * len(words))(*words), out)
         return tuple(out)
 
     def bound(self, kind: RecordType, value: Any) -> str | None:
-        """The bound that C says a value leaves."""
+        """The first bound that a value exceeds, according to C."""
         words = self.codecs[self.near[kind]].encode(value)
         assert words is not None
         number = self.library[f"bound_{self.kinds.index(kind)}"]((ctypes.c_uint64 * len(words))(*words))

@@ -39,7 +39,7 @@ class SlowDisk:
 
     @property
     def seen(self) -> tuple[int, bool]:
-        """The depth from which a search would go on, and whether the spill file of depth 1 is there."""
+        """The depth at which a search would resume, and whether the spill file of depth 1 exists."""
         return checkpoint.read(self.files.folder).depth, self.spill.exists()
 
 

@@ -202,7 +202,7 @@ def test_a_running_search_cannot_be_resumed(tmp_path: Path) -> None:
 
 
 class Crash(BaseException):
-    """In place of `kill -9`: it ends the search, or the checkpoint that is being written."""
+    """Simulates `kill -9`: it ends the search, or the checkpoint that is being written."""
 
 
 @pytest.mark.parametrize("seed", range(4))

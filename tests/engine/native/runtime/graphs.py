@@ -31,14 +31,14 @@ def packed(node: int, width: int) -> Words:
 
 @define
 class Graph:
-    """`edges[node][action]` are targets, a negative one the bound that it leaves, in order."""
+    """`edges[node][action]` lists the targets in order. A negative target is a bound that the step exceeds."""
 
     edges: list[list[list[int]]]
     marks: list[int]
     escaping: set[tuple[int, int]] = field(factory=set)
 
     def has_path(self, path: list[int]) -> bool:
-        """Whether each node but the first is a target of the one before."""
+        """True if the nodes form a path in the graph."""
         return all(any(b in row for row in self.edges[a]) for a, b in pairwise(path))
 
     def load(self, model: Model, *, initial_escapes: bool = False) -> None:
@@ -85,7 +85,7 @@ def random_graph(seed: int, nodes: int, *, violations: bool = True, escapes: boo
 
 @define
 class Expected:
-    """What a search over a graph must give; counting rules as in the design."""
+    """A naive search that computes the expected outcome for a graph."""
 
     graph: Graph
     width: int
@@ -112,7 +112,7 @@ class Expected:
         return self
 
     def outcome(self) -> dict[str, Any]:
-        """In the shape of Search.outcome."""
+        """The result, in the format of `Search.outcome`."""
         stopped = self._violated() and not self.keep_going
         nowhere = (0,) * len(packed(0, self.width))
         return {

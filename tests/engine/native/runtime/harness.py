@@ -51,7 +51,7 @@ def build(target: Path, *arguments: str, name: str) -> Path:
 
 
 class Model:
-    """A compiled model: its facts, its single states, and searches over it."""
+    """A compiled model, with queries on single states and searches."""
 
     def __init__(self, library: Path) -> None:
         c = self.c = ctypes.CDLL(str(library))
@@ -99,7 +99,7 @@ class Model:
         return [tuple(flat[i * self.words : (i + 1) * self.words]) for i in range(count)]
 
     def successors(self, words: Words | None, capacity: int = 4096) -> list[Transition]:
-        """All transitions of a state; those into the initial states for None."""
+        """The transitions from a state, or to the initial states if it is None."""
         row = 2 + self.words
         out = (c_uint64 * (row * capacity))()
         if words is None:
@@ -123,7 +123,7 @@ class Model:
         return Search(self, **options)
 
     def run(self, **options: int) -> Search:
-        """A search from start to finish."""
+        """Run a search to completion."""
         search = Search(self, **options)
         search.start()
         assert search.wait() == FINISHED
@@ -131,7 +131,7 @@ class Model:
 
 
 class Search:
-    """One search; all properties are asked unless the options say otherwise."""
+    """One search. All properties are checked unless the options say otherwise."""
 
     def __init__(self, model: Model, **options: int) -> None:
         asked = {"always": ALL, "step": ALL, "sometimes": ALL, "deadlock": 1, "memory_bytes": 1 << 30}
@@ -180,7 +180,7 @@ class Search:
         return list(taken), list(added)
 
     def bound(self, number: int) -> tuple[int, int, int, Words]:
-        """How often a bound was left; first at which depth, by which action, from which state."""
+        """How often a bound was exceeded, and the depth, action and state of the first time."""
         depth, action, parent = c_uint64(), c_int64(), self.model.array(1)
         times = self.c.quorate_bound(self.handle, number, byref(depth), byref(action), parent)
         return times, depth.value, action.value, tuple(parent)
@@ -199,13 +199,13 @@ class Search:
         return self.model.split(words, count)
 
     def trace(self, words: Words, depth: int, milliseconds: int = 0) -> list[Words] | int:
-        """The states of a behaviour that ends in this one, or an error code; 0 ms are no limit."""
+        """The states of a trace to this state, or an error code. A limit of 0 ms means no limit."""
         out = self.model.array(depth)
         length = self.c.quorate_trace(self.handle, self.model.array(1, words), depth, milliseconds, out)
         return self.model.split(out, length) if length > 0 else int(length)
 
     def outcome(self) -> dict[str, Any]:
-        """All that must not depend on the number of workers."""
+        """The results that must not depend on the number of workers."""
         witnesses = {(kind, number): self.witness(kind, number) for kind in range(4) for number in range(4)}
         return {
             "reason": self.reason,

@@ -72,9 +72,9 @@ def text_of(state: RecordType, sorts: Sequence[SortType]) -> str:
 
 
 class Representatives:
-    """A library for one type of states, which is compiled when it is first used.
+    """A canonicalisation library for one state type, compiled on first use.
 
-    `runtime` may be a folder with another version of the runtime; any warning is an error.
+    `runtime` may be a folder with a modified runtime. Warnings are treated as errors.
     """
 
     def __init__(
@@ -104,7 +104,7 @@ class Representatives:
 
     @property
     def has_columns(self) -> bool:
-        """Whether columns are sorted, and nothing is searched."""
+        """True if states are canonicalised by sorting columns rather than by a search."""
         return "column_mask" in self.text
 
     def orbit(self, state: Any) -> tuple[Any, int]:

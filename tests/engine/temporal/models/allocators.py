@@ -1,4 +1,4 @@
-"""The allocators of Merz's TLA+ examples, told from their description: a simple one, and one with a schedule."""
+"""The simple and the scheduling allocator of Merz's TLA+ examples, written from their description."""
 
 from __future__ import annotations
 

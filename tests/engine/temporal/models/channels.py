@@ -1,4 +1,4 @@
-"""Channels and small programs: handshakes, alternating bits, barriers, and loops that end."""
+"""Channels and small programs: a handshake, the alternating bit protocol, a barrier and a terminating loop."""
 
 from __future__ import annotations
 

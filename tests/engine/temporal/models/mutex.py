@@ -1,4 +1,4 @@
-"""Mutual exclusion: who tries gets in, somebody who tries gets in, and what each of that assumes."""
+"""Mutual exclusion algorithms, with starvation freedom, deadlock freedom and the fairness that each needs."""
 
 from __future__ import annotations
 

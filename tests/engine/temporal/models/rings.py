@@ -1,4 +1,4 @@
-"""Rings: detecting that a computation has ended, electing a leader, and dining."""
+"""Ring algorithms: termination detection, leader election and the dining philosophers."""
 
 from __future__ import annotations
 
