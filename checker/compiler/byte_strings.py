@@ -2,6 +2,9 @@
 
 The engines and the prover thus need no type for them, and they are never equal to a `str`. Only intermediate
 values can be `bytes`: no field of a state resolves to this record.
+
+Bytes come from literals, globals and `str.encode`, and may be inside records and collections. They support
+`==`, `len`, truth tests, `decode`, `isinstance`, `match` and use as keys.
 """
 
 from __future__ import annotations

@@ -5,6 +5,9 @@ declared type, or the type of the argument if it has no usable annotation.
 
 A function that changes its arguments is inlined instead, and so is one whose result is a part of an argument and
 is given a name. Its parameters are then references into the caller's cells, so aliases stay exact.
+
+A function may take `*args`, and may take `**keywords` to pass them on to `evolve`, a constructor or another
+function. A call may unpack a tuple of fixed length with `*`, and a global dict with `**`.
 """
 
 from __future__ import annotations

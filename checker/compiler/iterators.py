@@ -1,6 +1,11 @@
 """Compiles `map`, `filter` and the functions of `itertools` to comprehensions.
 
 The result is computed at once and not on demand. That can only add stuck cases, because it has no effects.
+
+The functions are `accumulate`, `chain`, `chain.from_iterable`, `combinations`, `dropwhile`, `islice`,
+`pairwise`, `permutations`, `product`, `repeat` with a count, `takewhile` and `zip_longest`. A combination or
+permutation of more than 8 items is stuck, and so is a larger `repeat`. `combinations` of an unordered
+collection is allowed only inside `all` or `any`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Compiles what depends on the order of values: sort keys, `sorted`, and `min` and `max` with a key.
 
 Python breaks a tie by position. If the positions are arbitrary, as in a set, a tie between different items is stuck.
+
+Integers, strings and tuples of them have an order. A tuple may end in values without one, as in
+`sorted(nodes.items())`, and then a tie on the values before them is stuck.
 """
 
 from __future__ import annotations

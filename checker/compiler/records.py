@@ -1,4 +1,11 @@
-"""Compiles the construction, update and extension of records."""
+"""Compiles the construction, update and extension of records.
+
+A hand-written `__init__` must only assign fields, unless it is pure and its arguments are literals. A default
+factory must be pure too. Objects of a plain class, or with a `compare=False` field, cannot be compared, put
+into a set or used as keys. `len(x)`, `x[key]` and `key in x` call a record's own methods, if the record, the
+key and the result are immutable. A record with `__len__` is false when it is empty. `__bool__` and `__iter__`
+are not compiled.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 Every string expression has a finite set of possible values, its type. An operation on strings is evaluated by
 CPython for each combination of operands at compile time, and becomes a case split over the results.
+
+There may be 256 combinations. For an integer without narrow bounds the table covers 0 to 15, and other values
+are stuck. The parts of a `join` must be listed in the call, as in `":".join([a, b])`.
 """
 
 from __future__ import annotations

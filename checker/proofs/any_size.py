@@ -13,6 +13,23 @@ Node classes skip the lemma search and the finite-instance prover. Their lemmas 
 needs them (`checker.proofs.derivation`), and the prover of clusters searches for a violation if it fails.
 
 Only an "unsat" answer in step 2 yields the verdict `proved for any size`.
+
+Guessed integers and lengths are unbounded. A constant marked `Relaxed` but not `Provided` keeps its value,
+because the properties do not hold for all of its values. So does a constant that a bound or condition uses in
+another way, such as `writes` in `Between(0, "replicas * writes")`.
+
+A free bound that nothing reads does not limit the proof, since a behaviour that exceeds it is a behaviour of
+a larger instance. A bound counts as read if an action, property or helper uses the constant, if it appears in
+a `Provided`, or if it appears in the type of a parameter, a map key, an `every(...)` or another constant. In
+a model with a refinement, all bounds count as read.
+
+There is no encoding for a `while` loop over a collection, for the order of a sequence that is filtered or
+built from a set, or for an unused value that only the replay can evaluate. Comparing a set's size with a
+small number, the size of a sort, half that size or a `Provided` constant needs no arithmetic. Of other counts
+and sums, the solver knows that large sets intersect, that larger addends give a larger sum, and how a change
+to one or two addends changes the sum.
+
+The solver's limits count its own resource units, so a seed gives the same proof on any machine.
 """
 
 from __future__ import annotations

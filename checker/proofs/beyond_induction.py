@@ -3,6 +3,11 @@
 A proof assumes the guessed bounds and the horizon of a clock, and knows a deadlock only as a state without
 successors. If any of these matters for a model, a search either decides it or the result gets a warning. So does
 a proof that keeps a constant fixed which `@tolerates` changes.
+
+The search also tests whether deadlines can pass and keys can expire, and evaluates `@at_end` properties where
+a daemon polls forever. If it does not finish, the warning is `guessed-bound` for a guess that a step can
+exceed, and `model-limit` for time and polling. A model needs no search for hidden deadlocks if it has no
+actions, and every loop that awaits is a `for` over a `range`.
 """
 
 from __future__ import annotations

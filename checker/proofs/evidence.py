@@ -2,6 +2,9 @@
 
 Each verification condition is a self-contained file, to which any solver must answer `unsat`. An answer of
 `sat` contradicts Z3 and is reported as an internal error.
+
+If cvc5 gives up on a condition, or a property holds only by a search, the result has a warning. If cvc5
+crashes, the command exits with 2. A recheck cannot show that the formulas match the spec.
 """
 
 from __future__ import annotations

@@ -3,6 +3,11 @@
 Compiled code is stuck where the spec raises, but also where a value does not fit a guessed type, or where a loop
 or a recursion exceeds the compiler's limit. A proof must exclude all of these, so they cannot cause a false
 proof. Only the first is an error in the spec, and only CPython can tell them apart.
+
+Before a proof, a short search widens the guesses to fit the states that it finds. If it does not finish,
+integers and sizes get their default limits. A step from an unreachable state may still store a string or a
+class that no search has seen in that field. Unless a lemma excludes that state, nothing is proved by
+induction, and the evidence names the action.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Warns if a proof for any size keeps a `SearchBound` or a limit on what clients send, which a running system lacks.
 
 It also warns if the proof assumes that a float does not overflow.
+
+A proof covers all strings only if the code treats them alike: it may copy them and test them for equality.
 """
 
 from __future__ import annotations

@@ -11,6 +11,17 @@ also shows whether a counterexample to induction is reachable. It comes first if
 
 The prover stops at a known violation, which has to be fixed first. A goal that one method has proved is not
 attempted again. If time runs out, the attempt keeps everything proved so far.
+
+For node classes, and for a cluster without lemmas whose messages have a plain `int`, `auto` first tries a
+proof for any size, which is cheaper. That gets half of `--timeout`, and at most two minutes unless the model
+has node classes. Deadlock freedom then comes from a search.
+
+Every method evaluates invariants and step properties on a successor outside the bounds or the `@boundary`,
+but takes no step from it. Refinements, and lemmas not selected with `--property`, are proved only within the
+type bounds. A refinement is a step property plus a condition on the initial states.
+
+The verdict `exhaustive for this size` with the evidence "not inductive" means that induction failed, but that
+the search visited every state.
 """
 
 from __future__ import annotations

@@ -8,6 +8,9 @@ not matter, and a failure prints the spec's own action calls. After each step, t
 the new state, every `always` property and every step property. A non-final state without successors is a
 deadlock. A successor that exceeds a type bound is not taken, and is counted as a Hypothesis event. Like any
 sampling, this can find violations but cannot show their absence; use `check` for that.
+
+If an action's name clashes with a method of the machine, such as `teardown`, its rule is named
+`action_teardown`.
 """
 
 from __future__ import annotations

@@ -2,6 +2,11 @@
 
 from quorate import replay
 assert not replay(Locking(), "lost_lock.json").reproduced
+
+Steps of the engine `asyncio` are matched by their process and the methods that they call. So a trace replays
+against another version of a library that passes other values, but not against one that makes other calls. A
+trace of lowered processes must match state by state. A file whose property the model lacks, or that is not
+about safety, raises `CallError`.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 A search of three nodes may have a million states or ten billion, and only its first levels can tell. So it stops early,
 and starts again with a larger budget if the sizes of those levels suggest that it will end. An estimate that is wrong
 costs time or coverage, which the report shows. It never turns an unfinished search into a pass.
+
+The budget does not apply if the user chooses how the search runs, with `--no-larger-bounds`, `--max-states`,
+`--max-depth`, `--engine`, `--search dfs`, `--keep-going`, `--compact` or `--disk`. If that search runs out of
+states or memory, the simulator and the unbounded network still look for a violation.
 """
 
 from __future__ import annotations

@@ -14,6 +14,11 @@
    simulator does not check.
 
 The first violation in this order is the result, whichever core finds it first.
+
+The stages run on several cores unless `--workers 1` is given, and each pass is printed on standard error when
+it is known. A declared instance that was neither searched nor sampled gets a warning. After Ctrl-C or
+`--timeout`, the result of the first search stands, with a warning for each goal that was not checked. Only
+the first search finds a shortest counterexample.
 """
 
 from __future__ import annotations

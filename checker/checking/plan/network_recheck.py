@@ -1,6 +1,11 @@
 """Checks the safety of a cluster on an unbounded network, one instance at a time.
 
 Effort counts stored states and computed rows. An instance that does not finish may still show a violation.
+
+Any number of crashes is tried first. A cluster that has two nodes and computes majorities is also searched
+with three. A trace that needs a fault which the spec does not declare, such as a duplicate without
+`duplicating=True`, is only a note. Properties of the form `all(... for n in w.nodes)` are the cheapest,
+because each node is checked on its own. `remember` is fastest if it only changes sets with `|` and `-`.
 """
 
 from __future__ import annotations

@@ -2,6 +2,13 @@
 
 A pass is only a sample. A counterexample is not: it is shortened, and replayed by the reference engine.
 The budget counts steps, and the runs are seeded, so the outcome is the same on every machine.
+
+Node classes get ten times as many steps as other clusters, because the simulator runs their methods directly.
+A model loses this speed if it overrides one of the standard actions, or has a method of its own called
+`receive`, `timeout`, `request` or `start`.
+
+A finding is only a note if it needs more crashes than the spec declares, or more nodes although its quorums
+have a fixed size.
 """
 
 from __future__ import annotations

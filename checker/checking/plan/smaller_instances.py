@@ -3,6 +3,9 @@
 If an unbounded network has decided every safety property, the check passes, with a warning that names the instance in
 which deadlock and liveness were checked. Otherwise it stays inconclusive, and that instance is its advice. So does it if
 the smaller instance fails, or if the user has named a property that only that instance covers.
+
+A smaller instance first has one request and no crash, then lower bounds, and only then fewer nodes. If none
+finishes, the warning says that deadlock and liveness were not checked.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 No flag depends on the compiler's name. The compiler is probed with a small program, and only after a build
 with all flags has failed, so probing costs nothing if it accepts them all.
+
+An optimisation level in `CFLAGS`, such as `-O2`, gives a single build at that level, instead of a quick build
+followed by an optimised one.
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@
 far. A calm run turns on only a few. It aims them at the moments that matter: a node crashes or is cut off right after
 it has sent something, and gets old messages right after it has begun something new. A node may also take a burst of
 timeouts and requests before anything arrives. The two schedulers find different bugs.
+
+Old messages find a reply that is counted many terms too late. If a node acts on one, it is cut off with a
+minority, so that the other nodes take over.
 """
 
 from __future__ import annotations

@@ -3,6 +3,18 @@
 Lemmas from one instance overfit: with three nodes, "two nodes" is as good as "a majority". So for a proof for any
 size, each free constant is raised in turn. A lemma must hold in samples of all those instances. If the lemmas are
 not inductive in one of them, learning continues there.
+
+The search takes one property at a time, so one that it cannot prove leaves the others proved. It needs no C
+compiler, and a seed always gives the same lemmas unless time runs out. By default it gets 30 seconds, or 120
+for any size, not counting time that other programs take. With `--timeout` it gets at most three quarters of
+the time that is left, so that the lemmas can still be checked. A `--method` other than `auto` turns it off,
+unless `--find-lemmas` is given. For one size, `--find-lemmas` also continues when another property is
+violated. Node classes get the search only with `--find-lemmas`, or for one size if their derived lemmas are
+not enough.
+
+A lemma is a clause over any number of nodes, values and ballots. It can compare fields, constants, messages
+and items of lists, count quorums, state linear equations of sums, and name the awaits and locals of processes
+or a helper method.
 """
 
 from __future__ import annotations

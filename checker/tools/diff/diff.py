@@ -5,6 +5,29 @@
 
 Invariants: every verdict comes from a search of the version that it is reported for, a violation that was found is
 always reported, and a change with a line that never ran is inconclusive.
+
+A change with new behaviours is inconclusive if the spec has no property that could reject it, or if a
+property fails in both versions. So is a change that weakens the check, by doing one of these things:
+
+- It removes, edits or bypasses an `assert`, or a `raise` that nothing catches.
+- It edits `remember`, or anything else that keeps the history of a cluster.
+- It narrows the type of a parameter or of a request, or lowers a sort, a bound, a budget of faults or a
+  `@tolerates`.
+- It removes a fault, gives one a new condition, or takes `Durable` from a field while no node restarts. An
+  action is a fault if it is marked as one, drives a clock, or has a word such as `crash` or `drop` in its
+  name.
+- It removes or rewords a property, or stops doing some work, such as an action that is never taken any more.
+
+The old properties, with their helpers and fairness, and the old `remember` are then run on the new steps, and
+a failure there is a regression. With processes or plain types, that is impossible for a temporal property, a
+refinement, `@final` or `@boundary`.
+
+A property that gains a conjunct only has to hold. The conjunct may also be an early `return False`, or a part
+of an `all(...)` or of a temporal formula. It must be in the source of the property itself: one in a helper is
+inconclusive.
+
+`--property` turns off the comparison of recovery. A violation is named at once on standard error, and
+`--timeout` and Ctrl-C keep its trace. The result does not depend on the number of cores.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Looks for regressions that need more members of a sort, or more faults, than the spec's constants allow.
 
 A violation counts if, and only if, the old version holds in the same instance. So that is searched only where the new one fails.
+
+A renamed constant is raised too. The last instances have more faults than any number in the patch. An
+instance that is too large to search is sampled, and a simulated violation is tried again with fewer nodes.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Chooses how far to raise the budgets of faults and the horizons after a change, and builds such instances."""
+"""Chooses how far to raise the budgets of faults and the horizons after a change, and builds such instances.
+
+The limits are the numbers of timeouts and crashes, the horizon of each clock, and the spec's own budgets of
+faults, such as `max_drops` in `if s.drops < self.max_drops`. A budget of 0 stays 0, and every budget stays
+within its type.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,10 @@
 """Checks clusters that mix nodes of two versions, and searches for a release order that makes a rolling
 upgrade safe.
+
+There are two types of mixed cluster. In the first, each node keeps its version. In the second, all nodes
+start on the old version, and any may restart on the new one with its durable fields. That catches a field
+whose meaning has changed. Such a restart does not count as a crash. To test another intermediate version,
+compare it with both.
 """
 
 from __future__ import annotations

@@ -2,6 +2,17 @@
 
 Each spec of the working tree is loaded while its dependencies are recorded, and also run if it could read more. If every input is the same in the revision,
 the old version would have done the same, and the spec is unchanged.
+
+The old version runs in a temporary checkout, with the same packages and environment. Each version uses the
+constants and lemmas in its own `[tool.quorate]`, and `-c` overrides them. Loading a file executes it, so only
+files that look like a model are loaded. These changes cannot be compared, and are inconclusive:
+
+- A model is new, deleted, renamed or newly marked "Broken:", or its settings in `[tool.quorate]` have
+  changed.
+- A spec depends on something that git does not have, such as an ignored file or a subprocess, or on a package
+  whose pin has changed.
+- A step reads a changed file, instead of the module reading it on import.
+- One version changes a module that both share.
 """
 
 from __future__ import annotations

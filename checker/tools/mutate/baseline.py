@@ -18,6 +18,10 @@ A reason may hold only for certain constants. The file then pins them, unless th
 
     [constants]
     two-phase-commit = { rms = 2 }
+
+Claims refer to these constants, and to states within the bounds. A step is a pair of different states,
+whichever action takes it. Models with processes or plain types are compared by the sequences of their shared
+states. The test suite confirms the library's claims. The report lists entries that match nothing.
 """
 
 from __future__ import annotations

@@ -3,6 +3,11 @@
 Only step methods are mutated. Properties and history variables keep using the original methods, even those
 that steps also call, because a mutant must not change what is checked. Plain functions and methods of frozen
 records are not mutated, unless a process inlines them. The report lists them.
+
+A process is mutated with the coroutines that it calls, and so are the methods of services and mutable state
+classes, unless a property may call them. An `await` in a mutated condition still runs. If a process cannot be
+lowered, every function of the user's that it may call is mutated. Assertions, installed packages, the
+ready-made services, and a model's `@property` and `@staticmethod` methods are never mutated.
 """
 
 from __future__ import annotations

@@ -2,6 +2,13 @@
 
 A mutant's state budget is a multiple of the original's state count, and its search stops at the first
 violation.
+
+A mutant is killed if a property fails, a `sometimes` is not reached, or the spec raises. It is also killed if
+it reaches no new states, but takes a new step beyond a field's type. The JSON schema `quorate.mutation/1`
+calls a killed mutant `noticed`, and lists the functions that were left out under `unmutated`.
+
+A library spec's survivors are rechecked with larger constants from `specs/models.toml`. Each survivor of a
+cluster is also simulated beyond those constants, unless the original fails that simulation.
 """
 
 from __future__ import annotations

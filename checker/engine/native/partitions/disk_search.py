@@ -2,6 +2,18 @@
 
 It runs the same generated code and checks as `NativeSearch`, with two differences: `PassScheduler` decides
 what happens between BFS levels, and the counts include the work of earlier processes.
+
+A checkpoint is written at the end of a BFS level, at most every 20 seconds, and every 5 minutes within a long
+level. Ctrl-C and `--timeout` write one before stopping, and `kill -9` loses only the work since the last one.
+If a write fails, the report gives the counts of the last checkpoint. The folder's size and the free space are
+checked before each level and each write of states, so spill files may exceed the limit in between. At least
+one of the 64 partitions must fit in memory.
+
+The folder can be moved to another machine. A resumed search reuses the original constants and properties,
+`--no-temporal` and `--compact`. After a change to the spec, even to a docstring, resuming can fail with an
+error. A folder of format 1, or from a Quorate that generated different code, is emptied, and the search
+restarts with a note. The search also restarts if a value outgrows a guessed bound. A search that reaches a
+result removes its files; with `--keep-disk` they stay, and `--resume` shows the result again.
 """
 
 from __future__ import annotations

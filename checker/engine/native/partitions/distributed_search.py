@@ -3,6 +3,10 @@
 The search is level-synchronous: workers merge the batches that others sent them, and then all expand the new
 frontier. The result therefore does not depend on the number of workers. The coordinator evaluates whatever
 generated code hands back to CPython, so no other machine needs the spec.
+
+If a machine fails during a search with `--disk`, a new worker loads its states from the last checkpoint, and
+all workers repeat the work since then. Without `--disk`, the result is unknown and the report names the
+machine. `--resume DIR --ray ADDRESS` continues a search that was suspended between two BFS levels.
 """
 
 from __future__ import annotations
