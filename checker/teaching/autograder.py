@@ -1,4 +1,8 @@
-"""Builds the ZIP archive that Gradescope runs: `setup.sh`, `run_autograder`, the exercise, and this copy of Quorate."""
+"""Builds the ZIP archive that Gradescope runs: `setup.sh`, `run_autograder`, the exercise, and this copy of Quorate.
+
+`setup.sh` installs Python and a C compiler, and for a lab Java 21 and Node 24. A fix gets 512 MiB and each
+node of a lab 80 MiB, so that six nodes and the fast runs fit Gradescope's default container of 768 MB.
+"""
 
 from __future__ import annotations
 

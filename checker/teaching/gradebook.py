@@ -1,4 +1,9 @@
-"""Formats the marks of a class as a table, CSV, JSON and Gradescope's `results.json`."""
+"""Formats the marks of a class as a table, CSV, JSON and Gradescope's `results.json`.
+
+A CSV file starts with the byte order mark that Excel needs, but standard output does not. Text that a
+spreadsheet would evaluate gets a leading apostrophe. Excel drops the leading zeros of an id unless the column
+is imported as text.
+"""
 
 from __future__ import annotations
 

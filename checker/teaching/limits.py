@@ -2,6 +2,10 @@
 
 The limits contain accidents and ordinary cheating. They are not a sandbox: the program can use the network, and the
 files of the user that it runs as.
+
+A process may use 15 times the processor time of one call, and write files of 8 MiB. One that sleeps is
+stopped after 20 s, or 10 s in a lab. Java and Node size their heaps by the memory limit, and Node runs with
+`--jitless`, and so without WebAssembly.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""Reads who has submitted what from the names and metadata in exports of Canvas, Moodle and Gradescope."""
+"""Reads who has submitted what from the names and metadata in exports of Canvas, Moodle and Gradescope.
+
+- Canvas: `NAME_[LATE_]USER_ATTACHMENT_FILE`, `NAME_USER_text.html` and `NAME_USER_link.html`. The id is the
+  user's, or the anonymous one. Files get back the names that Canvas changed, so `mine-1.py` is `mine.py`
+  again; of two with the same name, the later upload counts.
+- Moodle: `NAME_PARTICIPANT_assignsubmission_file` and `..._onlinetext`, as folders or as prefixes. The id is
+  the participant's number.
+- Gradescope: folders `submission_N`, and `submission_metadata.yml`, which has each student's id and email.
+  Each member of a group gets a row.
+
+Typed text or a link is the answer if no file is.
+"""
 
 from __future__ import annotations
 

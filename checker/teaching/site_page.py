@@ -1,6 +1,9 @@
 """Builds the static site with the course's exercises, and with a lecturer's own exercises and specs.
 
 The site gets the handout of each exercise, so no file of it has a listed answer or a lecturer's hidden check.
+
+Every module that an included spec imports becomes public, unless only its `main` function or `__main__` block
+imports it. In the browser, a spec has only these modules, Quorate, attrs and the standard library.
 """
 
 from __future__ import annotations

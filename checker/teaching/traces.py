@@ -1,4 +1,9 @@
-"""Builds the traces of exercises and answers from typed steps, saved trace files and explorer links."""
+"""Builds the traces of exercises and answers from typed steps, saved trace files and explorer links.
+
+A typed step of a process is `client1: await s.store.put(True)`, followed by `client1: the reply to await
+s.store.put(True)` if the explorer shows the reply as a step. That of a node is `n1: election timeout`, or the
+message that it receives, as in `n2: Ask()`.
+"""
 
 from __future__ import annotations
 

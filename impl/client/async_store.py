@@ -41,7 +41,12 @@ def _in_thread(
 
 
 class AsyncStore:
-    """`Store` for asyncio, created by `connect_async`. A cancelled write may still take effect."""
+    """`Store` for asyncio, created by `connect_async`. A cancelled write may still take effect.
+
+    Requests and the `function` of an update run in the loop's default executor, whose size limits how many
+    are in flight. Waiting for a lock or a change takes none of its threads. A task that is cancelled while it
+    requests a lock may leave it taken for `ttl`. Without `after`, a watch starts at its first iteration.
+    """
 
     def __init__(self, store: Store) -> None:
         self._store = store

@@ -55,7 +55,12 @@ class _StoreLock:
 
 
 class Lease:
-    """The hold on a lock. `token` is its fencing token, which is higher than that of any earlier holder."""
+    """The hold on a lock. `token` is its fencing token, which is higher than that of any earlier holder.
+
+    A process that is paused or cut off for two thirds of `ttl` can lose the lock, and the client's clock may
+    stop while its machine is suspended. A grant that takes more than half of `ttl` to arrive is given back. A
+    lease stays with the process that acquired it.
+    """
 
     def __init__(self, client: StoreClient, name: str, ttl: float) -> None:
         if not ttl >= MIN_TTL_S:

@@ -2,6 +2,8 @@
 
 The node opens a new file when the current one reaches its size limit, or when a tool such as `logrotate` has
 moved it.
+
+SIGHUP makes a background node check its log and its certificates at once.
 """
 
 from __future__ import annotations

@@ -6,6 +6,10 @@ be run again, and skips the steps that are done.
     add       join as a learner → create the folder → start → catch up → become a voter
     remove    leave → delete the entry in `cluster.toml`
     replace   like `add`, under the old node's name; the old node leaves before the promotion
+
+A new node receives the leader's snapshot at full speed, which slows writes down. The transfer starts over
+under a new leader. A learner that is much slower than the others becomes a voter only when clients pause. In
+journals and logs, a node that joined later has a suffix, as in `n2.5`.
 """
 
 from __future__ import annotations

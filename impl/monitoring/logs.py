@@ -1,6 +1,14 @@
 """Structured logging: one JSON object per line, on standard error.
 
 Invariant: a failure to write the log never stops the node.
+
+Each `event` is logged once per change:
+
+- process: `starts`, `stops`, `ready`, `not ready`
+- role: `leads`, `leads no more`, `follows`, `has no vote yet`, `votes`, `removed from the cluster`
+- peers: `connected`, `not connected`, `connection dropped`
+- space: `fills up`, `the journal ends`
+- certificates: `takes over certificates`, `new certificates cannot be used`, `certificate expires soon`
 """
 
 from __future__ import annotations

@@ -6,6 +6,13 @@ The checkpoint file holds a single record.
 
 A new folder gets its first checkpoint as a draft, then the log, and then the draft is renamed. So an interrupted
 creation cannot be mistaken for a lost file.
+
+After a failed sync, Linux keeps the records in the page cache, but no later sync writes them. Recovery
+therefore copies the records that it keeps to a new file.
+
+`quorate check write-ahead-log` explores the rules with killed processes, torn and lost writes, crashes during
+recovery, failed syncs and bit rot. The model leaves out data that is overwritten in place, undoing
+transactions, and the loss of a whole disk.
 """
 
 from __future__ import annotations

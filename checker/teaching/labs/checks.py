@@ -1,4 +1,7 @@
-"""Reads the `[lab]` table of an exercise: the lab's class, and an instance of it for each check."""
+"""Reads the `[lab]` table of an exercise: the lab's class, and an instance of it for each check.
+
+The simulator uses a check's bounds in full, and the exhaustive searches only up to three of each.
+"""
 
 from __future__ import annotations
 

@@ -37,6 +37,20 @@ class Lab:
 
     A `BaseNode` may have only the `fired_timers`, if they are listed. Beside the messages that a class of the
     solution handles, it may send those whose "type" is among the `grader_messages`.
+
+    A key takes its range from `Between`, and its default from the attribute's value. `cluster()` has at most
+    12 nodes. `bounds()` limits `timeouts`, `requests`, `changes` and `restarts`, which are otherwise 0.
+    `format_message` changes how a trace shows a message.
+
+    Nodes keep what the grader knows in one hashable value, `self.state`, and need no fingerprint. `self.lab`
+    is the check, and `self.fail(rule, reason)` reports a violation of one of the `rules`. Properties and
+    goals get each node's `view()`; for a student's node that is what the solution reports, unless you
+    override it. If your code raises, the submission is not graded, so check the form of a student's message
+    before you read it.
+
+    Your nodes see JSON, and a student's `BaseNode` sees dataclasses, so declare those in the starter. A
+    message needs a "type". A request becomes the class that is named after its operation, with the fields
+    `id` and `value` if it declares them, and each option sets the `Constant` of its name.
     """
 
     family: ClassVar[str | None] = None

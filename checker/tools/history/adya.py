@@ -6,6 +6,11 @@ read-write (rw). An anomaly found here is therefore certain, but finding none do
 
 Unlike `checker.tools.history.dependencies`, which looks for a serial order, this analysis keeps the type of each edge
 and accepts several different reads of one key in a transaction.
+
+Some names differ from Elle's: `G-single-item` and `G-nonadjacent-item` have no `-item` here, `dirty-update`
+is `G1a`, `future-read` is `internal`, and Elle reports a `non-repeatable-read` as `internal`. The comparison
+in docs/histories.md agrees with 19 of 26 cases of ligurio/elle-cli (commit 0e3fd6ea), 33 of 35 of
+jepsen-io/elle (ccdee6fa), and 6 of 7 of jepsen-io/maelstrom (cb7f0723); some cases were transcribed.
 """
 
 from __future__ import annotations

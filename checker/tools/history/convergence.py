@@ -2,6 +2,9 @@
 
 Earlier reads may be arbitrarily stale. A pending update may take effect at any time, even between two final
 reads, so final reads may differ by such updates.
+
+If some reads of a key are marked, by `:final? true` or by the name `final-read`, only those count. If a key
+has no final read, the verdict is `unknown`.
 """
 
 from __future__ import annotations

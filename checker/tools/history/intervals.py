@@ -2,6 +2,11 @@
 
 As in Porcupine, intervals are closed, so operations that share an instant are concurrent. Unknown fields are
 ignored. Those of the input and the output get a note, because they could change what an operation means.
+
+`Op` names an operation of the object; with a `Key`, 0, 1 and 2 mean `get`, `put` and `append`. `"Unknown":
+true` in the output marks a pending operation. A failure in its `Ok`, `Success`, `Err` or `Error` is rejected,
+because the operation may or may not have taken effect. If a `get` returns "", the object is a `text`, in
+which a missing key reads as ""; `causal` and `eventual` then need `--object kv --initial '""'`.
 """
 
 from __future__ import annotations

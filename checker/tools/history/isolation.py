@@ -6,6 +6,10 @@ no anomaly was seen.
 Read committed (Adya's PL-2) holds if the transactions have a commit order that agrees with the lists and in
 which every read follows its write. Snapshot isolation is reduced to serializability: each transaction is split
 into a start that reads and a commit that writes, and holds a lock on its written keys in between.
+
+If the reads do not reveal the order of the writes, the order of the responses is tried before a search, so
+the verdict may be `unknown`. Naming an anomaly has its own time limit, so a long history may have a worse
+anomaly than the one shown, or a violation may have no name.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ Jepsen workloads write transactions as micro-operations under any name, pair ver
 sets as table rows and queue drains as one response. Forms that can be recognised from the values alone are
 converted here, with a note. A conversion applies only if every operation fits. A renamed operation keeps its
 original name as its `alias`.
+
+An operation that only modifies returns nothing, `true` or its argument. If `false` is also an ordinary value,
+a conditional `put` that returns it is ambiguous, and an input error. `[version value]` pairs, as in Jepsen's
+etcd tests, are read as a versioned `kv`.
 """
 
 from __future__ import annotations

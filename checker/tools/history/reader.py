@@ -2,6 +2,10 @@
 
 Nothing is guessed. An invalid event is reported with its line, and a file that is not a history with its
 apparent type. `checker.tools.history.events` pairs the events into operations.
+
+The text is UTF-8, UTF-16 or UTF-32. It may be compressed with gzip, bzip2 or xz, or be the only file in a ZIP
+or tar archive. Jepsen's nemesis operations are skipped, and its `independent` tuples are read as key and
+value. Decimals are compared exactly.
 """
 
 from __future__ import annotations

@@ -67,6 +67,51 @@ class Adapter:
 
     Each handler runs the node until it is idle, and reports what it did with `send`, `applied`, `reply`, `write`
     and `sync`.
+
+    Quorate calls `fingerprint`, `view`, `timers`, `operations`, `may_restart` and `save` after each event, so
+    they must not change the node. An exception in one of them, or in `boot`, is an error in the adapter. A
+    step may send 256 messages, and must end within 10 seconds. A cluster has at most 9 nodes. Unless
+    `--nodes` is given, the two largest sizes above `nodes`, up to `max_nodes`, are simulated too.
+
+    Network. Tuples arrive as lists, and "tcp" cannot duplicate. A message to the node itself can be lost too,
+    so if the library delivers those internally, handle them before the handler returns.
+
+    Disk. Use one file for a write-ahead log whose records survive in order, and several for writes that may
+    be reordered. The fingerprint needs the files only if the running node reads them. Invariants are not
+    checked while a step is half done.
+
+    Timers. Each stage limits the timeouts that start something new. A timer named "election" is always
+    limited, and one named "heartbeat" never is. Any other is limited if it changes the fingerprint, or if
+    there is no fingerprint; in the Raft family, only if it raises the term or makes a node other than a
+    leader send. `may_fire(self, views, node, timer)` may read only its arguments.
+
+    Requests. Ids count from 1. The operation "read" has no value, and any other gets its id as a unique
+    value. Words after the first are arguments, so "remove 2" and "remove 3" are one type of operation. A
+    write is done at its first reply; if a read is answered several times, every result must be possible.
+    `object` may be a class with a tuple `operations`, a hashable `initial` state, and `apply(self, state,
+    operation, value)`, which returns the next state and the result. An operation that the object lacks is a
+    change, as is any that a Raft server offers beside "write" and "read". Changes have their own bound, and
+    `linearizable` ignores them.
+
+    Raft views. `role` is "leader", "candidate" or "follower"; "pre-candidate", "pre-vote-candidate",
+    "learner", "non-voter", "observer" and "witness" count as followers. `log` includes no-ops but no
+    placeholder at its start, and `commit` is the index of the last committed entry. A view may have keys for
+    your own properties, and these:
+
+    - `voters`, `learners`: the nodes in this server's configuration. Numbers count from 0, or from 1 if no
+      view lists 0 at boot. Without `voters`, all nodes vote but those that boot as learners, non-voters or
+      observers. Once any server's voters change, `committed_entries_are_safe` is no longer checked in that
+      trace, since logs alone cannot tell who could win; `leader_completeness` finds a lost entry a few steps
+      later.
+    - `old_voters`: the other half of a joint configuration.
+    - `compacted`: `[index, term]` of the last entry that a snapshot has replaced. `log` then begins after it,
+      and only that term is compared.
+
+    Progress. The goals must be reached in the whole cluster, and with `progress_with = "majority"` also in
+    each smallest majority. With `voters`, such a group has a majority of every configuration that some server
+    has, not counting servers that know of their removal. If nodes have different roles, define
+    `progress_groups(self, views)`, which returns a list of sets of node numbers. If the library leaves
+    retransmission to its user, add such a timer to the adapter.
     """
 
     name: ClassVar[str] = ""

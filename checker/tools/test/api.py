@@ -96,6 +96,10 @@ def check_implementation(
     for a counterexample, and `replay` runs such a file instead of searching.
 
     The result is true only for a pass. Raises CallError for invalid arguments or a faulty adapter.
+
+    A saved trace names events, not the contents of messages, so it can be replayed on a later version of the
+    code. The trace of a goal ends where the faults stop. Budgets count states and steps, so the result is the
+    same on every machine.
     """
     settings = Settings(
         adapter=os.fspath(adapter) if isinstance(adapter, os.PathLike) else adapter,

@@ -2,6 +2,10 @@
 
 The first pass reaches each transition by the events that its node sees in the shortest trace. The second pass looks for hidden
 state: if the port has several fingerprints in one local state of the spec, it repeats that state's transitions from each.
+
+The JSON report has the schema `quorate.conformance/1`. A model whose actions change a node outside its
+handlers is rejected. The four models in docs/ports.md also accept a port of Raft that takes `leader_commit`
+without limiting it to the last new entry.
 """
 
 from __future__ import annotations

@@ -2,6 +2,11 @@
 
 Small breadth-first searches come first, since they are quick and give shortest traces. The simulator then goes far
 beyond their bounds, and warm starts search deep states exhaustively. All stages of one cluster size share one table.
+
+For an "unordered" network, one stage runs on the unbounded network. That network also duplicates, so unless
+the adapter's does, the stage ends at a violation that needs a duplicate. `--bound` sets a bound for the
+simulator and the widest search, and caps it in the others. A stage in which no property was exercised counts
+for nothing.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Checks progress: from a reachable state the faults stop, and the nodes that are connected must reach the goals.
 
 Each ending loses the messages in flight, and then runs the rounds of `checker.engine.simulation.ending`.
+
+An ending ignores the bounds on timeouts and requests, and checks safety too. It reveals a lost write by
+electing another leader and reading, and a stale read by reading at the nodes that were cut off.
 """
 
 from __future__ import annotations

@@ -6,6 +6,10 @@
 
 Invariant: a key that may be meant for the spec is never ignored, because its value would go unchecked. Keys
 that loggers add are ignored (`checker.tools.validate.unknown_keys`).
+
+A line with neither `action` nor `arguments` describes a state. Any step that leads to a matching state
+explains it, and no step is needed if the current state already matches. A log need not mention that a process
+starts, or resumes after a reply or a `gather`; those steps do not count towards `--skip`.
 """
 
 from __future__ import annotations

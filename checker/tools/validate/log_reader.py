@@ -2,6 +2,9 @@
 
 Invariant: a line is skipped only if nothing in it seems to be meant for a spec, and skipped lines are kept
 for the report.
+
+Lines from several named containers are split into one log each, because their merged order is unreliable. A
+truncated object is rejected, because the lost content is unknown.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ share a number, at most one commits.
 
 For numbers that are version 7 UUIDs, which start with a timestamp, banks retain the last 10,000 outcomes and
 return 410 for older ones. Outcomes for all other numbers are retained forever.
+
+Banks forget nothing while one of them is down. A new number also gets 410 if the client's clock lags by more
+than the last 10,000 transfers took.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 The protocol is `specs.consistency.causal_snapshot_replica`, with unbounded tables. Keys are strings and values are
 bytes.
+
+The store holds 128 MiB, at about 1 kB extra for each key, and then rejects writes but not deletes. While a
+node is down, the others retain the latest write to each key, and the names of deleted keys.
 """
 
 from __future__ import annotations

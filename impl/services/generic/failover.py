@@ -5,6 +5,10 @@ own primary.
 
 A deletion writes a tombstone like any other write, so an older value cannot reappear. A deleted register
 still counts towards the register limit.
+
+A register gets 503 until it has a primary. Two seconds after its last request, its timers become 30 times
+slower. A request or a lost connection restores them on that node, so a backup takes over an idle register if
+its client does not follow the redirect.
 """
 
 from __future__ import annotations

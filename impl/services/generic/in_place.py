@@ -7,6 +7,15 @@ just as a restart would. The live fields are then made equal to those again, whi
 step, they are copied anew from the stored ones.
 
 `tests/impl/test_in_place.py` compares the states and effects with those of the simulator and the checker.
+
+Some code takes time in proportion to the size of a field:
+
+- Building a new value, as in `self.log = self.log + [entry]`, or any change to a `tuple`, `frozenset` or
+  `Map`.
+- Iterating over mutable items, or moving them, because each must then be compared.
+- Any step, if a `tuple` or `Map` holds mutable items, or if the spec uses `heapq`, an unbound method such as
+  `list.append`, or a test such as `type(items) is list`. `init` warns about such a line.
+- Any step with `journal = true`.
 """
 
 from __future__ import annotations

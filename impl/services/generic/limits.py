@@ -1,4 +1,9 @@
-"""Refusals of the requests that a library service does not support, or has no room for."""
+"""Refusals of the requests that a library service does not support, or has no room for.
+
+At the limit, only writes to new keys fail. Each node checks its own usage, so concurrent requests and
+partitions can overshoot it. In `quorum-register` and `timestamp-store` a deleted key no longer counts, but
+leaves a permanent tombstone with its name.
+"""
 
 from __future__ import annotations
 

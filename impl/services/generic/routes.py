@@ -1,4 +1,10 @@
-"""The HTTP routes of any protocol: submit a request, and show the node's state."""
+"""The HTTP routes of any protocol: submit a request, and show the node's state.
+
+A request gets 200 with the `outcome` `replied`, or `accepted` if its step is durable but no reply came in
+time; `ambiguous` then lists replies that may be for another client. It gets 409 with `refused` if the handler
+changed and sent nothing, and with `failed` if the step was dropped. Status 504 means that the outcome is
+unknown, and 503 that the node has too many requests in progress.
+"""
 
 from __future__ import annotations
 

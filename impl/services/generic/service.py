@@ -7,6 +7,9 @@ request caused it: releasing a lock grants it to a client that gave up waiting. 
 
 None of this is needed if commands and replies carry the same unique id, such as a `RequestId`, or if a consistency
 model says that each reply answers the latest request.
+
+A backup that forwards a request should also relay the result. If the primary replies instead, it can mistake
+the first such reply for the answer to a client of its own.
 """
 
 from __future__ import annotations

@@ -5,6 +5,8 @@ changes in the same order. After a restart or a snapshot install, the history st
 revision.
 
 Invariant: `after` returns every change since a revision, or raises `HistoryCompacted`.
+
+A node retains the last 100,000 changes, or 64 MiB.
 """
 
 from __future__ import annotations

@@ -8,6 +8,10 @@ for a node that starts late.
 Invariant: the new cluster never reuses a revision, fencing token or session ID of the old cluster, or of
 another cluster restored from the same export. All three are revisions, so it is enough to skip to a revision
 that none of those clusters can have reached.
+
+Revisions therefore jump by at least 2^32, and to at least the Unix time in microseconds. That suffices if the
+old cluster keeps running for up to 2^32 writes, or if the file is imported twice with a correct clock. The
+time until the new cluster starts does not count against leases.
 """
 
 from __future__ import annotations

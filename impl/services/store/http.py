@@ -7,6 +7,23 @@ once.
 POST /v1/sessions opens a session. Its requests carry the header `Quorate-Session: session:serial`, with
 serial numbers starting at 1. Wait for each response before sending the next request, because the store
 remembers only a session's last response.
+
+Status 410 means that the store has forgotten the outcome. A node that is stopping finishes the requests in
+flight, and rejects new ones with 503.
+
+Do not parse error messages. The header `Quorate-Error` distinguishes `unknown-path` (404), `catching-up`
+(409: a new member cannot vote yet) and `limit-reached` (413: the stored data makes a valid request exceed a
+limit). Otherwise it is `other` or absent.
+
+A name is any non-empty UTF-8 text of up to 64,000 bytes once percent-encoded. Encode `/` too, and note that
+many clients resolve `.` and `..` even as `%2E`. A body has up to 1 MiB, and a request up to 100 headers. A
+transaction has up to 1000 conditions, writes and reads, and may read 4 MiB.
+
+A listing has up to 1000 names in a page; send its `last` as the next `after`. To list and then watch, pass
+the first page's `revision` as the watch's `after`. Listing locks or counters takes a log entry for each page.
+
+JavaScript rounds numbers beyond 2^53, so a counter is also a string in `text`, and `amount` may be a string.
+Revisions, tokens and sessions stay below 2^53.
 """
 
 from __future__ import annotations
