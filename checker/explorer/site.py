@@ -8,6 +8,9 @@
     codemirror/     the editor
 
 The page is the same as the server's, except for `source.js`. It loads nothing from other hosts.
+
+To update a site, write it to the same folder again. A given version of Quorate always writes the same files.
+Browsers need WebAssembly and module workers.
 """
 
 from __future__ import annotations

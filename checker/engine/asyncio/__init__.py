@@ -24,4 +24,19 @@ It does not use `engine.tables`: there, a node's step cannot read shared state.
 
 When a run shows that processes share an object, that a clock reading matters, or that a server must record more, it
 records that in `Facts` and restarts the command, as a guessed bound does.
+
+Limits that docs/asyncio.md leaves out:
+
+- A `for` loop, or a `while` loop that counts to a limit, runs to its end if it is short. Recursion is cut off, and
+  so is a loop whose limit is tested in another function. If no run ends, the check is inconclusive, unless the
+  process is a daemon or its loop has no exit. A temporal property that can still fail where a loop is cut off is
+  undecided.
+- `taken(where=...)` and `next_state` see the steps of this engine, which merges those that no other process can
+  observe.
+- The state may hold `math.nan`, but not a new NaN, which equals no other.
+- After `random.seed(n)` in a process, `random` gives its real sequence if n is an integer below 10**9, or a string
+  that is no id. The `hash` of a string is the same in all processes, with a warning.
+- A package counts as installed only if it is below a `site-packages` or `dist-packages` folder. Any other counts as
+  the user's code, whose globals all processes share.
+- The loop has no debug mode, and treats `SystemExit` as a failure.
 """

@@ -24,4 +24,31 @@ Production code is lowered by these rules:
   `ZeroDivisionError`, `StopIteration`, `LookupError` or `ArithmeticError`. It does not see an exception that is
   raised in a comprehension, a lambda or the constructor of a plain value.
 - An exception in the state keeps only its class.
+
+The common obstacles to lowering are in docs/processes.md. These are the rarer ones:
+
+- Any part of asyncio other than `gather`, `sleep`, `timeout`, `wait_for` and a local `Lock`.
+- `OSError(code, ...)` with a computed `code`, or an exception group. Raise a specific class, such as
+  `PermissionError`.
+- `async for`, `except*`, `import` or `class` in a function, and code without source.
+- One mutable object in two places at an await. Copy it.
+- `choose` in a lambda, a comprehension or a loop without an await. Use a `for` loop that awaits.
+- An await whose target depends on the path, as in `(a if x else b).get()`. Await in each branch, or use a dict of
+  services.
+- A `gather` that is not awaited at once, or whose tasks would clean up after a timeout around it. Write `await
+  gather(wait_for(a(), 1), wait_for(b(), 1))`.
+- `is` between equal values, the order of a dict, or the details of an exception that is kept across an await. Use
+  `==`, `sorted(...)`, or a class for each case.
+- A method of a subclass of `KeyValueStore` that sets times to live in a loop.
+
+A lowered model that the native engine cannot compile is run as coroutines too, once it proves large. If it has
+temporal properties, a refinement or a `Clock`, it stays lowered, on the Python engine.
+
+A model that must stay lowered gets the warning `model-limit` if a property or an action may read an attribute of an
+exception in the state. It also gets it if a task of `gather` reads a mutable item of the state as soon as it is
+created, although another step might change the item first.
+
+A proof for any size does not cover `crashes` with `late` if the tasks of a `gather` can outlive it; pass
+`return_exceptions=True`. An inferred lemma about a late call or a task of a `gather` is counted but not printed, so
+each proof has to find it again.
 """

@@ -12,4 +12,7 @@
 
 Nothing here is trusted. A derived lemma is one more conjunct for `checker.proofs.first_order.induction`, which drops it
 unless it holds initially and every step preserves it. So a mistake here can cost a proof, but cannot give one.
+
+A proof also gets the lemmas `roles_are_fixed` if the model has roles, `order_is_fixed` if it has an `Ordering`, and
+`timers_fire_in_time` if its timers have durations.
 """
