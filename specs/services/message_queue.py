@@ -38,6 +38,8 @@ class MessageQueue(Service):
 
     async def ack(self, message_id: int) -> None:
         """Acknowledge a message, which removes it unless the acknowledgement is lost."""
+        if not isinstance(message_id, int):
+            raise TypeError("`ack` takes the id of a delivery: write `ack(delivery.id)`")
         if message_id not in self.messages:
             return
         if self.lost_acks > 0 and choose((False, True)):

@@ -213,6 +213,12 @@ def test_keys_expire_as_time_passes():
     asyncio.run(run(KeyValueStore()))
 
 
+def test_the_queue_refuses_to_acknowledge_a_whole_delivery():
+    """Ignoring it, like an unknown id, would let a check pass in which no message is ever removed."""
+    with pytest.raises(TypeError, match=r"ack\(delivery.id\)"):
+        asyncio.run(MessageQueue().ack(Delivery(1, "a")))
+
+
 def test_the_queue_redelivers_until_a_message_is_acknowledged():
     async def run(queue):
         first, message_id = await asyncio.gather(queue.receive(), queue.send("a"))
