@@ -29,8 +29,13 @@ PROTOCOLS: Mapping[str, type[Lab]] = {
     "raft-election": RaftElection,
 }
 
-RANGES = {"points": Between(1, 1000), "states": Between(0, 10**6), "steps": Between(1000, 10**8)}
-"""The numbers that the checks of every lab have. Only `states` is optional."""
+RANGES = {
+    "points": Between(1, 1000),
+    "states": Between(0, 10**6),
+    "steps": Between(1000, 10**8),
+    "fast_steps": Between(1000, 10**8),
+}
+"""The numbers that the checks of every lab have. `states` and `fast_steps` are optional."""
 
 
 @frozen
@@ -43,6 +48,8 @@ class Scenario:
     hidden: bool
     states: int
     steps: int
+    fast_steps: int
+    """The length of the fast runs that a solution in Python gets; `steps` by default."""
     keys: Mapping[str, Any]
     """The attributes of the lab that the check's table sets."""
     source: Path | None
@@ -102,7 +109,8 @@ def _read_scenario(exercise: Exercise, check: Any, cls: type[Lab], *, hidden: bo
     name = check.get("name")
     if not isinstance(name, str):
         raise malformed_error(exercise.file, "a check has no `name`")
-    values = {"states": 0, **{key: getattr(cls, key) for key in hints if hasattr(cls, key)}, **check}
+    defaults = {"states": 0, "fast_steps": check.get("steps")}
+    values = {**defaults, **{key: getattr(cls, key) for key in hints if hasattr(cls, key)}, **check}
     annotated = {key: hint for key, hint in hints.items() if get_origin(hint) is Annotated}
     ranges = {key: mark for key, hint in annotated.items() for mark in get_args(hint)[1:]}
     for key in (*RANGES, *hints):
@@ -123,9 +131,8 @@ def _read_scenario(exercise: Exercise, check: Any, cls: type[Lab], *, hidden: bo
         reason = error.problem.what if isinstance(error, CallError) else str(error) or repr(error)
         raise malformed_error(exercise.file, f"in the check “{name}”, {reason}") from error
     keys = {key: check[key] for key in hints if key in check}
-    return Scenario(
-        lab, name, values["points"], hidden, values["states"], values["steps"], keys, find_lab_file(exercise)
-    )
+    budgets = values["states"], values["steps"], values["fast_steps"]
+    return Scenario(lab, name, values["points"], hidden, *budgets, keys, find_lab_file(exercise))
 
 
 def _validate_lab(lab: Lab) -> None:

@@ -62,8 +62,8 @@ class FastRuns:
 
     def _list_suspects(self) -> Iterator[list[Any]]:
         process, taken = self.program.start_simulator(self.scenario.source), 0
-        while taken < self.scenario.steps and not self.is_useless:
-            steps = min(BATCH_STEPS, self.scenario.steps - taken)
+        while taken < self.scenario.fast_steps and not self.is_useless:
+            steps = min(BATCH_STEPS, self.scenario.fast_steps - taken)
             request = {
                 "keys": self.scenario.keys,
                 "steps": steps,

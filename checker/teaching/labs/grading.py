@@ -45,9 +45,6 @@ MIN_SIMULATED = 20_000
 RAFT_ROWS = 360
 """The real steps of the simulation of a Raft that also gets fast runs. Its searches share ten times as many."""
 
-SAMPLING_ROWS = 3000
-"""Maximum number of real steps of another check that has no `states`. Its further `steps` only lengthen the fast runs."""
-
 _STUDENTS_FAULTS = (
     "exercise/broken-program",
     "test/view",
@@ -203,9 +200,6 @@ def _list_stages(scenario: Scenario, system: System, program: Program) -> Iterat
         # With logs, nearly every step is a new real one. The fast runs check safety, so these only have to check progress.
         simulation = evolve(simulation, real_steps=min(simulation.real_steps, RAFT_ROWS), endings=1)
         rows = min(rows, 10 * RAFT_ROWS)
-    elif program.is_python and not scenario.states:
-        rows = min(rows, SAMPLING_ROWS)
-        simulation = evolve(simulation, real_steps=rows * 2 // 3)
     yield Stage("breadth first", Bounds(1), states=10_000, real_steps=rows // 20, endings=1, is_wide=True)
     yield simulation
     # Nodes have far fewer states if one client repeats one operation, and most bugs need no more.

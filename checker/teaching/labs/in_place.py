@@ -221,6 +221,8 @@ class _Cluster:
         style = choose_style(self.size, self._random, are_peers=len(offers) == 1)
         left = self._left
         size = max(left["timeouts"] // 2, left["requests"], left["changes"], left["restarts"])
+        if self._plan:
+            size = 0  # the plan uses up the bounds, so a short run is enough to finish the last requests
         for _ in range(TURNS_PER_ITEM * len(self._plan)):
             if self._plan:
                 self.take_other_step(self._random)

@@ -137,6 +137,7 @@ class PrimaryBackup(Lab):
     clients: Annotated[int, Between(1, 4)]
     calls: Annotated[int, Between(1, 9)]
     views: Annotated[int, Between(1, 9)]
+    timeouts: Annotated[int, Between(1, 999)] = 20
 
     object = Text
     fired_timers = ("tick",)
@@ -152,7 +153,7 @@ class PrimaryBackup(Lab):
 
     def bounds(self) -> Mapping[str, int]:
         """Only the ticks that change a server count as timeouts."""
-        return {"timeouts": 20, "requests": self.clients * self.calls, "changes": self.views}
+        return {"timeouts": self.timeouts, "requests": self.clients * self.calls, "changes": self.views}
 
     def progress_groups(self, views: list[Any]) -> list[set[int]]:
         """The servers outside the current view may have crashed."""
