@@ -84,6 +84,7 @@ MOVED = {
     "checker.explore.symmetry": "checker.engine.symmetry",
     "checker.explore.twin": "checker.engine.coroutine_replay",
     "checker.frontend.declarations": "checker.engine.declare",
+    "checker.tools.diff.twin_classes": "checker.tools.diff.shared_classes",
     "checker.history": "checker.tools.history",
     "checker.history.bank": "checker.tools.history.objects.bank",
     "checker.history.catalogue": "checker.tools.history.objects.catalogue",
