@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import linecache
-from collections.abc import Iterable
 from functools import lru_cache
 from types import CodeType, FunctionType
 
@@ -50,11 +49,4 @@ def _matches_source(code: CodeType) -> bool:
 def _lambda_codes(tree: ast.Module, file: str) -> tuple[CodeType, ...]:
     """Compile a module and return the code objects of all its lambdas."""
     compiled = compile(tree, file, "exec", dont_inherit=True)
-    return tuple(code for code in _nested_codes(compiled) if code.co_name == "<lambda>")
-
-
-def _nested_codes(code: CodeType) -> Iterable[CodeType]:
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield constant
-            yield from _nested_codes(constant)
+    return tuple(code for code in locations.nested_code(compiled) if code.co_name == "<lambda>")

@@ -148,9 +148,7 @@ class ProcessStep:
         pending, self.context.pending_import = self.context.pending_import, None
         if pending is not None:
             load, folder = pending
-            added = (
-                [folder] if bool(folder) and folder not in sys.path else []
-            )  # as while the spec was loaded
+            added = [folder] if folder and folder not in sys.path else []  # as while the spec was loaded
             sys.path += added
             with suppress(Exception):  # the code will meet the error again
                 load()

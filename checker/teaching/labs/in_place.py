@@ -207,9 +207,8 @@ class _Cluster:
             self._plan = [budget for budget in ("requests", "changes") for _ in range(self._left[budget])]
             random.shuffle(self._plan)
         self._backlogs: list[list[Message]] = [[] for _ in self._nodes]  # including the lost messages
-        self._unaware: dict[
-            tuple[int, int], int
-        ] = {}  # by link: the serial number at the sender's last change
+        # For each link whose receiver has not heard of the sender's last change, the serial number at that change.
+        self._unaware: dict[tuple[int, int], int] = {}
         self._fragile, self._fragility = random.randrange(self.size), random.choice(FRAGILITIES)
         self._epochs = [0] * self.size  # the serial number at which each node's timers last changed
         self._late: list[list[Message]] = [[] for _ in self._nodes]  # what it has got since from before that
@@ -224,9 +223,10 @@ class _Cluster:
         if self._plan:
             size = 0  # the plan uses up the bounds, so a short run is enough to finish the last requests
         for _ in range(TURNS_PER_ITEM * len(self._plan)):
-            if self._plan:
-                self.take_other_step(self._random)
-                Run(self, self._random, [STORM]).play([1])
+            if not self._plan:
+                break
+            self.take_other_step(self._random)
+            Run(self, self._random, [STORM]).play([1])
         play_style(self, style, 2 * size, self._random)
 
     # -- the scheduler's interface --
@@ -258,9 +258,10 @@ class _Cluster:
             return False
         operation = random.choice(operations)
         budget = "changes" if self._monitor.is_change(operation, operations) else "requests"
-        if not self._left[budget] or self._plan[-1:] not in ([], [budget]):
+        if not self._left[budget] or (self._plan and self._plan[-1] != budget):
             return False
-        del self._plan[-1:]
+        if self._plan:
+            self._plan.pop()
         if budget == "changes":
             self._unaware = {(node, other): self._serial for other in range(self.size)}
         self._left[budget], self._requests = self._left[budget] - 1, self._requests + 1
