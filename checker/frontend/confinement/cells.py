@@ -7,12 +7,13 @@ import itertools
 import re
 import types
 from collections.abc import Callable, Collection, Iterator
-from operator import is_
+from functools import partial
+from operator import call, is_
 from typing import Any
 
 from attrs import define
 
-from checker.frontend.confinement.objects import attributes_of
+from checker.frontend.confinement.objects import attributes_of, native_base
 
 MISSING: Any = object()
 
@@ -103,6 +104,25 @@ def set_holds(lock: Any, contents: list[Any]) -> None:
     missing = contents[0] - count_holds(lock)
     for _ in range(abs(missing)):
         lock.acquire(blocking=False) if missing > 0 else lock.release()
+
+
+def refill(container: Any, contents: list[Any]) -> None:
+    """Restore a list, deque, set or bytearray."""
+    base = native_base(type(container))
+    fill = base.update if base is set else base.extend
+    _call_without_pause([partial(base.clear, container), partial(fill, container, contents)])
+
+
+def refill_dict(table: dict[Any, Any], contents: list[Any]) -> None:
+    """Restore a dict from alternating keys and values."""
+    base = native_base(type(table))
+    inserts = [partial(base.__setitem__, table, key, item) for key, item in pair_up(contents).items()]
+    _call_without_pause([partial(base.clear, table), *inserts])
+
+
+def _call_without_pause(calls: list[Callable[[], object]]) -> None:
+    """Call native functions with no bytecode between them, so that a timeout or Ctrl-C cannot leave a container empty."""
+    list(map(call, calls))
 
 
 def pair_up(contents: list[Any]) -> dict[Any, Any]:

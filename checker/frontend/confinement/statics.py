@@ -619,10 +619,9 @@ class Statics:
                 self._follow([value.default_factory], name, is_users)
         elif issubclass(cls, list | deque | set | bytearray):
             base = native_base(cls)
-            fill = base.update if base is set else base.extend
             read = functools.partial(base.__iter__, value)
             cell = self._add_and_follow(
-                name, is_users, lambda: list(read()), lambda c: (base.clear(value), fill(value, c))
+                name, is_users, lambda: list(read()), functools.partial(cells.refill, value)
             )
             cell.is_container = cls in (list, set)
             cell.views = (value,) if cls is base else ()  # a subclass may hide its items
@@ -677,12 +676,7 @@ class Statics:
 
     def _add_dict(self, name: str, is_users: bool, table: dict[Any, Any]) -> Cell:
         base: Any = native_base(type(table))
-
-        def write(contents: list[Any]) -> None:
-            base.clear(table)
-            for key, item in cells.pair_up(contents).items():
-                base.__setitem__(table, key, item)
-
+        write = functools.partial(cells.refill_dict, table)
         items = base.items(table)
         cell = self._add(name, is_users, lambda: list(itertools.chain.from_iterable(items)), write)
         cell.views = base.keys(table), base.values(table)

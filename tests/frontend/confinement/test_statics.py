@@ -1,5 +1,6 @@
 """A change to watched global state is found, however often that state was found unchanged before."""
 
+import copy
 import functools
 import subprocess
 import sys
@@ -11,6 +12,7 @@ import pytest
 
 from checker.frontend.confinement.reach import survey
 from checker.frontend.confinement.statics import Statics
+from checker.lang.tracing import call_traced
 
 SOURCE = """
 class Holder:
@@ -89,6 +91,23 @@ def test_a_change_is_reported_until_it_is_undone(watched, change):
     assert statics.list_changes() == []
     exec(change, scope)
     assert statics.list_changes()
+
+
+@pytest.mark.parametrize("name", ["LEFT", "TABLE", "MEMBERS", "QUEUE", "ORDERED", "BYTES"])
+def test_an_interrupt_never_finds_a_container_empty_while_it_is_restored(watched, name):
+    """A timeout or Ctrl-C can arrive between any two instructions, so a tracer looks at the container there."""
+    statics, scope = watched
+    container, sizes = scope[name], set()
+    original = copy.copy(container)
+    exec("LEFT[0] = TABLE['a'] = QUEUE[0] = ORDERED['a'] = BYTES[0] = 7; MEMBERS ^= {1, 7}", scope)
+
+    def record_size(frame, _event, _argument):
+        frame.f_trace_opcodes = True
+        sizes.add(len(container))
+        return record_size
+
+    call_traced(record_size, statics.undo_changes)
+    assert (container, sizes) == (original, {len(original)})
 
 
 def test_a_place_that_is_discovered_later_is_watched(watched):
