@@ -31,6 +31,11 @@ def label_notes(
     return sorted(pairs, key=lambda pair: pair[0] == "note")
 
 
+def append_code(warning: str) -> str:
+    """Return a warning followed by the code that `quorate explain` takes, if it has one."""
+    return f"{warning} [{warning.code.value}]" if isinstance(warning, Diagnostic) else warning
+
+
 def list_caveats(result: Result, *, verbose: bool = False) -> list[tuple[str, str]]:
     """Return the caveats of a result as (label, text) pairs, apart from its bounds and its table of instances."""
     notes = [*result.warnings, *result.notes, *filter(None, [result.not_native])]

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from rich.text import Text
 
+from checker.report.caveats import append_code
 from checker.report.trace import Line, wrapped
 from checker.result.assumptions import WithoutOne
 from checker.result.cells import Cell
@@ -53,7 +54,7 @@ def format_notes(columns: Iterable[tuple[str, WithoutOne | ComparedModel]], widt
         for text in column.caveats:
             warnings.setdefault(text, []).append(label)
     for text, labels in warnings.items():
-        lines += wrapped(f"{', '.join(labels)}: warning: {text}", width, 0, "bold yellow")
+        lines += wrapped(f"{', '.join(labels)}: warning: {append_code(text)}", width, 0, "bold yellow")
     return lines
 
 

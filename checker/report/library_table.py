@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from checker.report.caveats import append_code
 from checker.report.text import render_lines
 from checker.report.trace import Line
 from checker.result.library_run import LibraryResult
@@ -23,7 +24,9 @@ def line_of(checked: LibraryResult, *, colour: bool = False) -> str:
     )
     mark = ("✓ ", "green") if is_expected else ("✗ ", "bold red")
     line = Line((mark, (checked.spec.ljust(ID_WIDTH), ""), (" " + outcome, "")))
-    warnings = [Line(((f"  warning: {text}", "bold yellow"),)) for text in _list_warnings(checked)]
+    warnings = [
+        Line(((f"  warning: {append_code(text)}", "bold yellow"),)) for text in _list_warnings(checked)
+    ]
     return render_lines([line, *warnings], width=WIDTH, colour=colour)
 
 

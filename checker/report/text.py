@@ -19,7 +19,7 @@ from checker.frontend.display.escaping import escape
 from checker.frontend.display.show import show
 from checker.lang.errors import counted
 from checker.report.behaviour import reason_lines, trace_lines, violation_lines
-from checker.report.caveats import list_caveats, summarise_bounds
+from checker.report.caveats import append_code, list_caveats, summarise_bounds
 from checker.report.larger import list_instances, suggest_command, table_lines
 from checker.report.layout import GAP, lines_of, table_of, to_text
 from checker.report.proof import brief_proof_lines, failures_of, next_lines, proof_parts
@@ -313,11 +313,12 @@ def label_lines(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
     """Format (label, text) pairs as lines, with warnings in bold."""
     lines: list[Line] = []
     for label, text in notes:
-        style = "bold yellow" if label == "warning" else "yellow"
         if label == TO_RESUME:  # not wrapped, so that it can be pasted
-            lines.append(line(escape(f"{label}: {text}"), style))
+            lines.append(line(escape(f"{label}: {text}"), "yellow"))
+        elif label == "warning":
+            lines += wrapped(f"warning: {append_code(text)}", width, 0, "bold yellow")
         else:
-            lines += wrapped(f"{label}: {text}", width, 0, style)
+            lines += wrapped(f"{label}: {text}", width, 0, "yellow")
     return lines
 
 

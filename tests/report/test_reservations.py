@@ -65,7 +65,7 @@ def test_warnings_follow_a_violation_in_a_short_report() -> None:
     found = checked("Stuck")
     assert [prop.name for prop in found.violated] == ["is_full"]
     doubted = evolve(found, warnings=(*found.warnings, "never taken: `x`."))
-    assert render_brief(doubted) == render_brief(found) + "warning: never taken: `x`.\n"
+    assert render_brief(doubted) == render_brief(found) + "warning: never taken: `x`. [other-warning]\n"
     assert "note: no compiler" in render_brief(evolve(found, not_native="no compiler"))
 
 

@@ -58,7 +58,7 @@ def test_warnings_of_a_passing_model_appear_below_its_line() -> None:
     """The model still counts as expected, and the summary mentions its warnings."""
     doubted = evolve(check(find(FEW[0])(rms=2)), warnings=("never taken: `x`.",))
     one = LibraryResult(FEW[0], doubted, None)
-    assert line_of(one).splitlines()[1:] == ["  warning: never taken: `x`."]
+    assert line_of(one).splitlines()[1:] == ["  warning: never taken: `x`. [other-warning]"]
     assert total([one], 1.0, interrupted=False).startswith("1 models, all as expected, 1 with warnings;")
 
 
