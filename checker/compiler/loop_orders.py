@@ -8,7 +8,7 @@ Compiled code tries up to three items in every order, and more items in reverse 
 the left are independent, so only the first exit and the last write can matter, and the rotations put each item first
 and last. On the right an iteration reads what another writes, and one order of 24 may differ. Such a loop is
 stuck above three items, and so is any loop whose outcome varies. The reference engine then tries every order.
-`tests/engine/native/test_plain_order.py` has loops of both sorts.
+`tests/engine/native/test_plain_set_order.py` has loops of both sorts.
 
 If an initial state or its boundary test needs the reference engine, so does the whole search. `--engine
 native` uses canonical order instead, and warns.

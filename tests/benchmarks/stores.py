@@ -30,7 +30,7 @@ from impl.cluster.files import AUTHORITY, TOKEN
 from impl.services.store.client import StoreClient
 from tests.benchmarks.measure import Unavailable
 from tests.benchmarks.table import head, row
-from tests.impl.runs import leader
+from tests.impl.cluster_runs import leader
 
 VALUE = b"x" * 100
 NODES = ("n1", "n2", "n3")

@@ -9,7 +9,7 @@ from checker.explorer.links import decode_link
 from checker.lang.errors import CallError
 from checker.library.discovery import find
 from tests.explorer.test_free_play import TAKEOVER, isolate, run
-from tests.explorer.test_questions import hunted
+from tests.explorer.test_search_and_compare import hunted
 from tests.explorer.walks import explorer_of, offered, step
 
 WATCHERS = str(Path(__file__).parent / "specs" / "watchers.py")

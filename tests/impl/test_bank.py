@@ -25,7 +25,7 @@ from specs.transactions import two_phase_commit_site as two_phase
 from specs.transactions.three_phase_commit_site import ThreePhaseCommitSite
 from specs.transactions.transaction_commit import RM, Outcome
 from specs.transactions.two_phase_commit_site import TwoPhaseCommitSite
-from tests.impl.runs import NONE
+from tests.impl.cluster_runs import NONE
 
 NAMES = {RM(1): "n1", RM(2): "n2", RM(3): "n3"}
 CODEC = Codec(NAMES)

@@ -33,7 +33,7 @@ from impl.simulation.schedules import Run, play, schedule
 from impl.simulation.services import ServiceSubject
 from specs.transactions.transaction_commit import RM, Outcome
 from specs.transactions.two_phase_commit_site import Local, Record
-from tests.impl.runs import find_violation
+from tests.impl.cluster_runs import find_violation
 from tests.impl.test_bank import THREE, TWO, Commitment, balances, cluster
 from tests.impl.test_bank import Customer as Learner
 

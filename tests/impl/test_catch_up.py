@@ -44,7 +44,7 @@ from specs.consensus.raft.server import AppendEntries, AppendReply, Entry, Node,
 from specs.consensus.raft.snapshots import InstallSnapshot
 from specs.store import operations as op
 from tests.impl.hosts import NODES
-from tests.impl.parts import CODEC, NAMES, PROTOCOL
+from tests.impl.store_nodes import CODEC, NAMES, PROTOCOL
 from tests.impl.test_early_entries import written_together
 from tests.impl.test_frames import LONG, Wire
 from tests.impl.test_links import pair, secured, until  # noqa: F401 - a fixture

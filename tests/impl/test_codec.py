@@ -21,7 +21,7 @@ from specs.store import machine
 from specs.store import operations as op
 from specs.transactions.transaction_commit import RM, Outcome
 from specs.transactions.two_phase_commit_site import Local, Record
-from tests.impl.parts import CODEC, NAMES
+from tests.impl.store_nodes import CODEC, NAMES
 
 ENTRIES = (Entry(1, b"a"), Entry(99, bytes(range(256))))
 

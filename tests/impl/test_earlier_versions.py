@@ -15,7 +15,7 @@ from specs.consensus.raft.server import AppendEntries, Entry, Node, Role, Timer
 from specs.consensus.raft.snapshots import InstallSnapshot
 from specs.consensus.raft.store import HintingServer
 from specs.store import operations as op
-from tests.impl.parts import PROTOCOL
+from tests.impl.store_nodes import PROTOCOL
 
 ONE, TWO, THREE = map(Node, range(1, 4))
 RELEASED = with_store_log(HintingServer, HintingServer)(nodes=3)

@@ -21,8 +21,8 @@ from specs.consensus.raft.server import AppendEntries, AppendReply, Timer, VoteR
 from specs.consensus.raft.snapshots import Compaction
 from specs.consensus.raft.store import StoreServer
 from tests.impl.hosts import NODES, Hosts, parts_of
-from tests.impl.parts import store_parts
 from tests.impl.raft_early_entries import RaftCountsUnwritten, RaftEarlyEntries
+from tests.impl.store_nodes import store_parts
 from tests.impl.test_replicated import ONE, THREE, TWO, WRITE, Client, due, leading, started
 
 BEAT = Timeout(Timer.HEARTBEAT)

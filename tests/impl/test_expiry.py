@@ -19,7 +19,7 @@ from impl.simulation.schedules import play, schedule
 from specs.store import machine
 from specs.store import operations as op
 from specs.store.leases import TICK_MS
-from tests.impl.runs import NONE, find_violation
+from tests.impl.cluster_runs import NONE, find_violation
 
 
 def leased(key: str, lease_ms: int, value: bytes = b"") -> op.Transact:

@@ -18,7 +18,7 @@ from impl.storage.journal import NullJournal
 from specs.consensus.raft.server import AppendEntries, Entry
 from specs.consensus.raft.server import Node as Server
 from specs.consensus.raft.snapshots import Message
-from tests.impl.parts import CODEC, NAMES, store_parts
+from tests.impl.store_nodes import CODEC, NAMES, store_parts
 
 COMMAND: Any = b"x" * (1 << 20)
 LONG = AppendEntries(1, 0, 0, (Entry(1, COMMAND),), 0)

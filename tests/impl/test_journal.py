@@ -22,7 +22,7 @@ from impl.storage.journal import FILE
 from specs.consensus.raft.server import Node as Server
 from specs.consensus.raft.server import Timer, VoteReply
 from tests.impl.hosts import NODES, Hosts, parts_of
-from tests.tools.validate.test_nonsense import NONSENSE, spoiled
+from tests.tools.validate.test_malformed_logs import NONSENSE, spoiled
 
 
 def test_a_large_snapshot_is_not_journalled_in_full(tmp_path: Path) -> None:

@@ -20,8 +20,8 @@ from specs.consensus.raft.reads import Read
 from specs.consensus.raft.server import Role, Timer
 from specs.consensus.raft.transfer import Transfer
 from specs.store import operations as op
+from tests.impl.cluster_runs import leader
 from tests.impl.hosts import NODES, Hosts
-from tests.impl.runs import leader
 
 
 def test_a_read_sees_the_last_write_and_writes_nothing(tmp_path: Path) -> None:

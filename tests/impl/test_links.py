@@ -25,7 +25,7 @@ from impl.network.tls import Security
 from impl.node import Changes
 from specs.consensus.raft.server import AppendEntries, Entry, VoteReply
 from specs.consensus.raft.snapshots import Message
-from tests.impl.parts import CODEC
+from tests.impl.store_nodes import CODEC
 
 VOTE = VoteReply(1, granted=True)
 

@@ -13,7 +13,7 @@ from impl.network.tls import Security
 from impl.services.store.members import Joined, members
 from impl.services.store.roster import Roster
 from specs.consensus.raft.server import Node, VoteReply
-from tests.impl.parts import NAMES
+from tests.impl.store_nodes import NAMES
 from tests.impl.test_links import Listener, until
 
 VOTE = VoteReply(1, granted=True)

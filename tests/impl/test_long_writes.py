@@ -21,7 +21,7 @@ from impl.storage.journal import NullJournal
 from specs.consensus.raft.pre_vote import PreVote, PreVoteReply
 from specs.consensus.raft.server import AppendEntries, Node, RequestVote, Timer, VoteReply
 from specs.store import operations as op
-from tests.impl.parts import CODEC, NAMES, PROTOCOL, store_parts
+from tests.impl.store_nodes import CODEC, NAMES, PROTOCOL, store_parts
 
 ME = Node(1)
 WRITE = REQUESTS.pack(op.Request(op.Put("k", b"long"), 0), op.Request)

@@ -23,7 +23,7 @@ from impl.services.store.client import StoreClient
 from impl.simulation.faults import Faults
 from impl.simulation.lost_disks import SimulatedGuard
 from impl.simulation.schedules import play, schedule
-from tests.impl.runs import find_violation
+from tests.impl.cluster_runs import find_violation
 
 NODES = ("n1", "n2", "n3")
 LOST = Faults(lost_disks=1)

@@ -19,7 +19,7 @@ from impl.storage.archive import Archive
 from specs.consensus.raft.pre_vote import PreVoteReply
 from specs.consensus.raft.server import AppendEntries, AppendReply, Entry, Node, Role, Timer
 from specs.consensus.raft.snapshots import InstallSnapshot
-from tests.impl.parts import CODEC, NAMES, PROTOCOL, store_parts
+from tests.impl.store_nodes import CODEC, NAMES, PROTOCOL, store_parts
 
 ONE, TWO, THREE, FOUR = map(Node, range(1, 5))
 NEW = Joined(FOUR, "n4", "h:1", "h:2")

@@ -25,7 +25,7 @@ from impl.services.store.watch_client import Watching
 from impl.storage.journal import FILE
 from impl.torture.clients import Clients
 from impl.torture.workloads import StoreWorkload
-from tests.impl.runs import find_violation
+from tests.impl.cluster_runs import find_violation
 
 ANSWERS = 60
 """Answers that clients get between two changes."""

@@ -19,7 +19,7 @@ from impl.services.store.snapshot import CompactedLog
 from impl.storage import journal
 from specs.consensus.raft.pre_vote import PreVoteReply
 from specs.consensus.raft.server import AppendReply, Entry, Node, Role, Timer, VoteReply
-from tests.impl.parts import PROTOCOL
+from tests.impl.store_nodes import PROTOCOL
 
 ONE, TWO, THREE = map(Node, range(1, 4))
 NAMES = ("n1", "n2", "n3")

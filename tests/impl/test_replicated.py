@@ -27,7 +27,7 @@ from specs.consensus.raft.snapshots import Compaction
 from specs.consensus.raft.store import StoreServer
 from specs.consensus.raft.transfer import Transfer
 from specs.store import operations as op
-from tests.impl.parts import NAMES, store_parts
+from tests.impl.store_nodes import NAMES, store_parts
 
 ONE, TWO, THREE = Node(1), Node(2), Node(3)
 WRITE = REQUESTS.pack(op.Request(op.Put("k", b"v"), 0), op.Request)

@@ -41,7 +41,7 @@ from specs.consistency.timestamp_snapshot_replica import TimestampSnapshotReplic
 from specs.store import keys, locks, machine, sessions, world
 from specs.store.small_tables import SmallTable
 from specs.store.tables import Table
-from tests.impl.parts import PROTOCOL
+from tests.impl.store_nodes import PROTOCOL
 
 ROOT = Path(__file__).resolve().parents[2]
 NAMES = ("n1", "n2", "n3")

@@ -22,7 +22,7 @@ from impl.services.store.client import StoreClient
 from impl.torture.clients import Clients
 from impl.torture.workloads import StoreWorkload
 from specs.store.operations import Fence
-from tests.impl.runs import find_violation, leader
+from tests.impl.cluster_runs import find_violation, leader
 
 pytestmark = pytest.mark.external
 

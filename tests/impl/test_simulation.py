@@ -29,7 +29,7 @@ from specs.consensus.raft.membership import Configuration, RaftLearnerRefusesVot
 from specs.consensus.raft.reads import RaftReadsLed
 from specs.consensus.raft.snapshots import SnapshotServer
 from specs.store import operations as op
-from tests.impl.runs import NONE, find_violation
+from tests.impl.cluster_runs import NONE, find_violation
 from tests.manifest import AUXILIARY
 
 ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, partitions=2)

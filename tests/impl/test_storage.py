@@ -22,7 +22,7 @@ from specs.consensus.raft.server import AppendEntries, AppendReply, Entry, Timer
 from specs.consensus.raft.server import Node as Server
 from specs.consensus.raft.snapshots import Compaction
 from specs.store import operations as op
-from tests.impl.parts import CODEC, PROTOCOL
+from tests.impl.store_nodes import CODEC, PROTOCOL
 
 ME, OTHER = Server(1), Server(2)
 WRITES = st.builds(

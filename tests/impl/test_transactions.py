@@ -22,7 +22,7 @@ from impl.simulation.schedules import play, schedule
 from specs.store import machine
 from specs.store import operations as op
 from specs.store.machine import Machine
-from tests.impl.runs import find_violation
+from tests.impl.cluster_runs import find_violation
 
 A, B, C = (op.Write(key, key.encode()) for key in "abc")
 

@@ -18,8 +18,8 @@ from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
 from specs.store import machine
 from specs.store import operations as op
+from tests.impl.cluster_runs import find_violation
 from tests.impl.logs import Log
-from tests.impl.runs import find_violation
 
 
 def test_each_request_produces_its_changes() -> None:

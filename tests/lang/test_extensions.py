@@ -8,7 +8,7 @@ import pytest
 
 from checker import check
 from checker.api import prove
-from tests.lang.slips import cluster, declared, mistake
+from tests.lang.mistake_templates import cluster, declared, mistake
 
 EXTENDED = '''
 

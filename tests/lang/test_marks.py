@@ -12,7 +12,7 @@ from checker.lang import action
 from checker.lang.errors import SpecError
 from checker.library.constants import instantiate
 from checker.library.discovery import find
-from tests.lang.slips import COUNTER, counter, declared, mistake
+from tests.lang.mistake_templates import COUNTER, counter, declared, mistake
 
 LOW = "def low(self, s: State) -> bool:\n    return s.x <= 2"
 STATIC = "def low(s: State) -> bool:\n    return s.x <= 2"

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from checker import check
-from tests.lang.slips import cluster, declared, mistake
+from tests.lang.mistake_templates import cluster, declared, mistake
 
 BASES = "Cluster[Node, Server, Ping, Timer, Ask]"
 

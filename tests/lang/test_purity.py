@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lang.slips import COUNTER, cluster, counter, declared, mistake
+from tests.lang.mistake_templates import COUNTER, cluster, counter, declared, mistake
 
 HELPER = "\ndef helper() -> int:\n    return int(time.time())\n"
 

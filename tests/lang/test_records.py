@@ -9,7 +9,7 @@ import pytest
 
 from checker import check
 from checker.lang import evolve, frozen
-from tests.lang.slips import COUNTER, cluster, counter, declared, mistake
+from tests.lang.mistake_templates import COUNTER, cluster, counter, declared, mistake
 
 
 @frozen

@@ -8,7 +8,7 @@ import pytest
 
 from checker.api import check
 from checker.lang.errors import SpecError
-from tests.lang.slips import COUNTER, cluster, counter, declared, mistake
+from tests.lang.mistake_templates import COUNTER, cluster, counter, declared, mistake
 
 STRAY = "model/stray-mark"
 MADE = "\n@frozen\nclass Made(Up):\n    pass\n"

@@ -13,7 +13,7 @@ from checker.result.result import Evidence, Result
 from checker.tools.diff.diff import compare_versions
 from checker.tools.diff.searching import ComparisonRequest
 from checker.tools.diff.versions import two_versions
-from tests.proofs.blind import prove_blindly
+from tests.proofs.without_search import prove_blindly
 
 MAX_STATES = 600
 DEPTH = 3

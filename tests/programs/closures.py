@@ -11,9 +11,9 @@ from itertools import product
 from typing import Any
 
 from checker.lang.model import Model
-from tests.programs.chance import Chance
-from tests.programs.kinds import BOOL, COLOR, INT, NODE
+from tests.programs.generated_types import BOOL, COLOR, INT, NODE
 from tests.programs.models import HEADER, ModelMaker
+from tests.programs.random_source import Chance
 
 MORE = "from checker.lang import Formula, all_of, now, temporal\n"
 

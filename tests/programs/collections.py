@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from tests.programs.expressions import Expressions
-from tests.programs.kinds import BOOL, COLOR, INT, NODE, Bag, Kind, Map, Seq, Set, sequence
+from tests.programs.generated_types import BOOL, COLOR, INT, NODE, Bag, Kind, Map, Seq, Set, sequence
 
 Make = Callable[[], str]
 

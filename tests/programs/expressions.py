@@ -10,8 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-from tests.programs.chance import Chance
-from tests.programs.kinds import (
+from tests.programs.generated_types import (
     BOOL,
     COLOR,
     COLORS,
@@ -28,6 +27,7 @@ from tests.programs.kinds import (
     Tuple,
     Union,
 )
+from tests.programs.random_source import Chance
 
 Make = Callable[[], str]
 

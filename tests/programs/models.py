@@ -18,9 +18,9 @@ from hypothesis import strategies as st
 
 from checker.lang.model import Model
 from checker.library.discovery import find
-from tests.programs import kinds
-from tests.programs.chance import Chance
-from tests.programs.kinds import BOOL, COLOR, INT, NODE, Bag, Kind, Record, Seq, Set, Union
+from tests.programs import generated_types
+from tests.programs.generated_types import BOOL, COLOR, INT, NODE, Bag, Kind, Record, Seq, Set, Union
+from tests.programs.random_source import Chance
 from tests.programs.statements import Lines, Statements, indented
 
 HEADER = '''"""A generated model."""
@@ -63,7 +63,9 @@ class ModelMaker(Statements):
     # -- types --
 
     def simple(self) -> Kind:
-        return self.chance.of([BOOL, COLOR, NODE, kinds.integer(0, 2), kinds.integer(-1, 1)])
+        return self.chance.of(
+            [BOOL, COLOR, NODE, generated_types.integer(0, 2), generated_types.integer(-1, 1)]
+        )
 
     def record(self, name: str) -> Record:
         fields = tuple((f"{name[1]}{i}", self.simple()) for i in range(1 + self.chance.below(2)))
@@ -72,22 +74,26 @@ class ModelMaker(Statements):
     def small(self) -> Kind:
         pick = self.chance.of
         inner = pick([COLOR, NODE, self.ping])
-        return pick([self.simple(), self.simple(), self.ping, self.message, kinds.option(inner)])
+        return pick([self.simple(), self.simple(), self.ping, self.message, generated_types.option(inner)])
 
     def field_kind(self) -> Kind:
-        small, key = self.small(), self.chance.of([NODE, COLOR, kinds.integer(0, 2)])
-        value = self.chance.of([small, kinds.set_of(self.simple()), kinds.sequence(self.simple(), 2)])
+        small, key = self.small(), self.chance.of([NODE, COLOR, generated_types.integer(0, 2)])
+        value = self.chance.of(
+            [small, generated_types.set_of(self.simple()), generated_types.sequence(self.simple(), 2)]
+        )
         return self.chance.of(
             [
-                kinds.integer(0, 4),
+                generated_types.integer(0, 4),
                 small,
-                kinds.set_of(small),
-                kinds.set_of(self.message, 2),
-                kinds.sequence(small, 2),
-                kinds.map_of(key, value),
-                kinds.bag(small, 2),
-                kinds.tuple_of(self.simple(), small),
-                kinds.option(self.chance.of([COLOR, self.ping, kinds.tuple_of(BOOL, COLOR)])),
+                generated_types.set_of(small),
+                generated_types.set_of(self.message, 2),
+                generated_types.sequence(small, 2),
+                generated_types.map_of(key, value),
+                generated_types.bag(small, 2),
+                generated_types.tuple_of(self.simple(), small),
+                generated_types.option(
+                    self.chance.of([COLOR, self.ping, generated_types.tuple_of(BOOL, COLOR)])
+                ),
             ]
         )
 
@@ -128,23 +134,23 @@ class ModelMaker(Statements):
     def start_value(self, kind: Kind) -> str:
         """A value within its bounds."""
         match kind:
-            case kinds.Int():
+            case generated_types.Int():
                 return str(max(kind.low, 0))
             case Set() | Seq() | Bag():
                 empty = {Set: "frozenset()", Seq: "()", Bag: "Bag()"}
                 return empty[type(kind)]
-            case kinds.Option():
+            case generated_types.Option():
                 return "None"
-            case kinds.Map():
+            case generated_types.Map():
                 keys = self.every(kind.key)
-                if isinstance(kind.key, kinds.Int):
+                if isinstance(kind.key, generated_types.Int):
                     keys = f"range({kind.key.low}, {kind.key.high + 1})"
                 return f"Map.fill({keys}, {self.start_value(kind.value)})"
             case Record():
                 return f"{kind.loose}({', '.join(self.start_value(inner) for _, inner in kind.fields)})"
             case Union():
                 return self.start_value(kind.options[0])
-            case kinds.Tuple():
+            case generated_types.Tuple():
                 return f"({', '.join(self.start_value(item) for item in kind.items)})"
         return "n" if kind is NODE else "False" if kind is BOOL else "Color.RED"
 
@@ -191,7 +197,7 @@ class ModelMaker(Statements):
         if self.chance.coin(4):
             return text
         match kind:
-            case kinds.Int(low=low, high=high):
+            case generated_types.Int(low=low, high=high):
                 return f"max({low}, min({high}, {text}))"
             case Seq():
                 return f"({text})[:{self.chance.of([2, 1])}]"
@@ -207,14 +213,14 @@ class ModelMaker(Statements):
             field, kind = self.chance.of(held)
             assert isinstance(kind, Set | Seq | Bag)
             if self.chance.coin(3):
-                of = kinds.set_of(kind.item)
+                of = generated_types.set_of(kind.item)
                 return f"{name}: {of.text} = subset_of(State.{field})", of, []
             return f"{name}: {kind.item.text} = one_of(State.{field})", kind.item, []
         if way < 2:
             kind = self.chance.of([self.simple(), COLOR, self.ping])
             return f"{name}: {kind.text}", kind, []
         item = self.simple()
-        of = self.chance.of([kinds.set_of(item), kinds.sequence(item, 3)])
+        of = self.chance.of([generated_types.set_of(item), generated_types.sequence(item, 3)])
         method = self.fresh("domain_")
         with self.knowing({"s": self.state, "n": NODE}):
             body = self.body(lambda: self.rich(of, 2), 1, 1)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from tests.programs.chance import Chance
+from tests.programs.random_source import Chance
 
 MODEL = '''"""A generated model."""
 

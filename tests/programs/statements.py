@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from tests.programs.collections import Collections
-from tests.programs.kinds import (
+from tests.programs.generated_types import (
     BOOL,
     COLOR,
     COLORS,

@@ -11,7 +11,7 @@ from tests.frontend.processes import programs as process_programs
 from tests.frontend.processes.comparisons import HEADER
 from tests.programs import plain_specs
 from tests.programs.agreement import compare_tools
-from tests.programs.chance import Chance
+from tests.programs.random_source import Chance
 from tests.proofs.test_generated import Maker
 
 

@@ -14,10 +14,10 @@ from checker.engine.temporal.alphabet import Letters
 from checker.lang.errors import SpecError
 from checker.lang.temporal import Conjunction, Now
 from tests.compiler.interpreter.system import InterpretedSystem
-from tests.programs.chance import Chance
 from tests.programs.closures import asked_about, closure_source
 from tests.programs.models import load
 from tests.programs.oracles import RAISES, _attempt, reachable, sampled
+from tests.programs.random_source import Chance
 
 
 def predicates(formula: Any) -> Iterator[Any]:

@@ -20,8 +20,8 @@ from checker.proofs.first_order.logic import TRUE
 from checker.proofs.first_order.transition_formulas import HANDLERS
 from checker.proofs.first_order.uniformity import require_uniform
 from checker.report.text import render
-from tests.proofs.first_order.small_truths import BoundaryRaises, Node
-from tests.proofs.first_order.test_careless import Adding, Vote
+from tests.proofs.first_order.size_dependent_models import BoundaryRaises, Node
+from tests.proofs.first_order.test_axiom_soundness import Adding, Vote
 from tests.proofs.first_order.test_soundness import Party
 from tests.proofs.locks import TestAndSet
 

@@ -19,11 +19,11 @@ from checker.engine.declare import declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model
 from checker.result.result import Evidence, PropertyResult, Result
-from tests.programs.chance import Chance
-from tests.programs.kinds import BOOL, NODE, Bag, Int, Kind, Map, Seq, Set
+from tests.programs.generated_types import BOOL, NODE, Bag, Int, Kind, Map, Seq, Set
 from tests.programs.models import ModelMaker, load
+from tests.programs.random_source import Chance
 from tests.programs.statements import Lines
-from tests.proofs.blind import prove_blindly
+from tests.proofs.without_search import prove_blindly
 
 AT_ONCE = 20
 """Programs in one test."""

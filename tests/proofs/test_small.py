@@ -19,7 +19,6 @@ from checker.proofs.symbolic.circuit import TRUE
 from checker.proofs.theory import Claim, Theory
 from checker.result.proof import InductionFailure
 from checker.result.result import Evidence, Result
-from tests.proofs.blind import prove_blindly
 from tests.proofs.small import (
     BeginsBeyond,
     BoundaryRaises,
@@ -36,6 +35,7 @@ from tests.proofs.small import (
     RingWithLemma,
     Walk,
 )
+from tests.proofs.without_search import prove_blindly
 
 PROVED, UNKNOWN = "proved for this size", "unknown"
 

@@ -8,7 +8,7 @@ sorts.
 Otherwise code can only store members and compare them for equality, which no renaming affects. The walk errs
 towards a finding, which only costs states. Finding nothing does not prove symmetry: `order_choices` finds code
 that depends on the order of a set, and `validation` tests samples of states during the search.
-tests/engine/symmetry/test_naming.py has the ways to name a member, and code that must keep its symmetry.
+tests/engine/symmetry/test_named_members.py has the ways to name a member, and code that must keep its symmetry.
 """
 
 from __future__ import annotations

@@ -10,8 +10,8 @@ seeded sample of the later ones, each with one random permutation. The very firs
 since a small model has no other states. An asymmetry that escapes both guards can hide a violation. It cannot invent
 one, because a trace is rebuilt from real steps.
 
-In tests/engine/symmetry, test_search.py compares searches with and without the reduction, and test_naming.py and
-test_law.py give each guard asymmetric specs.
+In tests/engine/symmetry, test_search.py compares searches with and without the reduction, and test_named_members.py
+and test_validator.py give each guard asymmetric specs.
 """
 
 from __future__ import annotations

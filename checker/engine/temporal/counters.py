@@ -7,7 +7,7 @@ would refute only far beyond any bound.
 So the fields are given an unknown value, which supports adding a constant and comparing with itself. If the actions and
 formulas still run in every state, they take the same path for all values. Any other use, a reset, or a copy into
 another field gives False, and the graph does not count as exact. This assumes that the spec does not test a counter's
-type. tests/engine/temporal/test_beyond.py has specs that read the counter late, format it, or catch the error.
+type. tests/engine/temporal/test_bound_warnings.py has specs that read the counter late, format it, or catch the error.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ Z3 checks that such a fact follows, for all integers, from the `Provided` condit
 Only "unsat" counts, so a query that runs out of steps loses an axiom and never adds one. The axioms thus hold in every
 instance that satisfies the conditions, and the proof covers only such instances.
 
-`tests/proofs/first_order/test_careless.py` has quorums that need not meet, and quorums that need not exist.
+`tests/proofs/first_order/test_axiom_soundness.py` has quorums that need not meet, and quorums that need not exist.
 """
 
 from __future__ import annotations

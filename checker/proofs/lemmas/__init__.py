@@ -14,6 +14,6 @@
 
 Nothing here is trusted. Samples may suggest `x < 3` only because no walk reached 3. But a lemma is just one more
 conjunct for `checker.proofs.induction` or its counterpart for any size, which drops it unless it holds initially and is
-preserved. So a mistake here can cost a proof, but not give one. `tests/proofs/test_base.py` plants a false lemma, and
+preserved. So a mistake here can cost a proof, but not give one. `tests/proofs/test_base_case.py` plants a false lemma, and
 `tests/proofs/lemmas/test_lemma_search.py` has a goal that holds for three nodes and fails for four.
 """

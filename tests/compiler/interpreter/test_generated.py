@@ -19,9 +19,9 @@ from checker.engine.declare import declare
 from checker.lang.errors import SpecError
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
-from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
 from tests.programs.oracles import by_cpython, by_interpreter, reachable, sampled
+from tests.programs.random_source import Chance
 
 
 def agree(source: str, folder: Path, states: int) -> bool:

@@ -20,7 +20,7 @@ from checker.lang.temporal import taken
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.engine.native.graphs import Choose, letters_of
-from tests.engine.native.lettered import Counters, Lamps, around, members
+from tests.engine.native.letter_models import Counters, Lamps, around, members
 
 
 def program_of(model: Any, choose: Choose) -> tuple[Letters, Program]:

@@ -24,7 +24,7 @@ from checker.lang.temporal import taken
 from checker.library.discovery import find, library
 from tests.engine.native.emit.harness import WARNINGS
 from tests.engine.native.graphs import Compared, compared, everything, letters_of, symmetric
-from tests.engine.native.lettered import Counters, Lamps, Leapfrog, Node, around, members
+from tests.engine.native.letter_models import Counters, Lamps, Leapfrog, Node, around, members
 from tests.engine.native.specs import Detour, Fenced, Judges, Ladder, Passing, Returning, Writing
 from tests.manifest import PYTHON_ONLY
 

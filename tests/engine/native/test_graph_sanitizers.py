@@ -15,7 +15,7 @@ from checker.engine.native.generate import generate_code
 from checker.engine.temporal.alphabet import Letters
 from checker.lang.temporal import taken
 from tests.engine.native.graphs import everything, letters_of
-from tests.engine.native.lettered import Counters, around
+from tests.engine.native.letter_models import Counters, around
 from tests.engine.native.runtime.harness import MODELS, compiler
 from tests.engine.native.specs import Ladder, Passing
 

@@ -8,7 +8,7 @@ import pytest
 
 from checker import check
 from checker.lang.errors import SpecError
-from tests.lang.slips import COUNTER, counter, declared
+from tests.lang.mistake_templates import COUNTER, counter, declared
 
 ACTION = "@action\ndef errs(self, s: State, a: Client, b: Client) -> State | None:\n    "
 

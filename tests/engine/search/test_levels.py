@@ -9,8 +9,8 @@ import pytest
 from checker.engine.search.budget import Budget, Meter
 from checker.result.exploration import Exploration
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
-from tests.engine.search.found import found
 from tests.engine.search.models import Clock, Graph
+from tests.engine.search.raw_search import found
 
 LEVELS = (1, 5, 10, 12, 11, 9, 6, 2)
 """Of two-phase commit with two participants."""

@@ -9,8 +9,8 @@ import pytest
 from checker.engine.search.stuttering import hidden_deadlocks
 from checker.result.exploration import Stuttering
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.engine.search.found import found
 from tests.engine.search.models import Graph
+from tests.engine.search.raw_search import found
 from tests.engine.search.waiting import Polling, PollingAndLeaving, PollingWhileItLasts
 
 

@@ -31,7 +31,7 @@ from specs.consensus.raft import Raft
 from specs.consensus.zab_refinements import SequentialSnapshotsRefinement
 from specs.counters.cas_counter import CasCounter
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
-from tests.engine.simulation import epochs, oddities
+from tests.engine.simulation import epochs, unusual_clusters
 
 FILE = epochs.__file__
 
@@ -105,7 +105,11 @@ def test_a_finding_without_a_counterexample_is_still_reported(cls, code, text):
 
 @pytest.mark.parametrize(
     ("cls", "name"),
-    [(oddities.Sensor, "few_ticks"), (oddities.RefusesPuts, "serves"), (oddities.Handshake, "serves")],
+    [
+        (unusual_clusters.Sensor, "few_ticks"),
+        (unusual_clusters.RefusesPuts, "serves"),
+        (unusual_clusters.Handshake, "serves"),
+    ],
 )
 def test_an_unusual_spec_does_not_hide_its_mistake(cls, name):
     assert simulate(cls)[1].violated[0].name == name
@@ -114,12 +118,12 @@ def test_an_unusual_spec_does_not_hide_its_mistake(cls, name):
 @pytest.mark.parametrize(
     ("cls", "note"),
     [
-        (oddities.Store, ""),
-        (oddities.NamedNodes, ""),
-        (oddities.Flood, ""),
-        (oddities.Ticks, ""),
-        (oddities.TwoSlots, "beyond the crashes that the spec declares, the spec raises IndexError"),
-        (oddities.Tolerant, ""),
+        (unusual_clusters.Store, ""),
+        (unusual_clusters.NamedNodes, ""),
+        (unusual_clusters.Flood, ""),
+        (unusual_clusters.Ticks, ""),
+        (unusual_clusters.TwoSlots, "beyond the crashes that the spec declares, the spec raises IndexError"),
+        (unusual_clusters.Tolerant, ""),
     ],
 )
 def test_an_unusual_spec_raises_no_false_alarm(cls, note):
@@ -151,14 +155,16 @@ def test_a_constant_that_a_node_stores_is_no_bound():
 
 def test_a_goal_that_cannot_be_simulated_is_a_warning_and_is_undecided_if_selected():
     assert WarningCode.GOAL_NOT_CHECKED in [
-        each.code for each in check(oddities.OwnDelivery(), larger_bounds=True).warnings
+        each.code for each in check(unusual_clusters.OwnDelivery(), larger_bounds=True).warnings
     ]
-    assert check(oddities.OwnDelivery(), properties=["serves"]).exit_code == 3
+    assert check(unusual_clusters.OwnDelivery(), properties=["serves"]).exit_code == 3
 
 
 def test_an_interrupt_ends_a_run():
     polls = count()
-    simulation = Simulation(oddities.Flood(), [], {}, CheckOptions(stopped=lambda: next(polls) > 3), True)
+    simulation = Simulation(
+        unusual_clusters.Flood(), [], {}, CheckOptions(stopped=lambda: next(polls) > 3), True
+    )
     with suppress(OutOfBudget):
         simulation.run(10**9)
     assert sum(attempt.sample.steps for attempt in simulation.list_attempts()) < 1_000
@@ -166,7 +172,7 @@ def test_an_interrupt_ends_a_run():
 
 def test_diff_notices_a_goal_that_is_weakened_indirectly():
     def define(**members):
-        return frozen(type("Edited", (oddities.Store,), {"serves": None, **members}))
+        return frozen(type("Edited", (unusual_clusters.Store,), {"serves": None, **members}))
 
     def list_changed(old, new):
         return list_changed_goals(old, new, SameCode())
@@ -254,8 +260,8 @@ def test_mutate_kills_what_only_the_simulator_finds():
         lambda: Goal.reaches(lambda w: True),
         lambda: Goal.answers(lambda reply: True),
         lambda: Goal.answers(connected="most"),
-        lambda: check(oddities.Uncalled()),
-        lambda: check(oddities.Unassigned()),
+        lambda: check(unusual_clusters.Uncalled()),
+        lambda: check(unusual_clusters.Unassigned()),
         lambda: check(frozen(type("Replies", (epochs.Epochs,), {"serves": Goal.answers(epochs.Granted)}))()),
         lambda: start(
             frozen(type("Lazy", (epochs.Epochs,), {"serves": Goal.reaches(lambda w, up: iter(up))}))()

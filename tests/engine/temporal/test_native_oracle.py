@@ -9,10 +9,10 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from checker.lang import frozen, temporal
-from tests.engine.temporal.chance import cases, claims
 from tests.engine.temporal.engines import ENGINES, holding, lasso_of, run
 from tests.engine.temporal.engines import temporal as judged
 from tests.engine.temporal.oracle import fairness_of, graph_of
+from tests.engine.temporal.strategies import cases, claims
 from tests.engine.temporal.tableau import guesses, refuted
 from tests.engine.temporal.walks import CONSTANTS, Case, Tree, Walk, formula
 

@@ -21,8 +21,8 @@ from checker.lang.errors import InternalError
 from checker.lang.temporal import Fair
 from checker.result.exploration import Move, TemporalOutcome
 from checker.result.result import Evidence
-from tests.engine.temporal.chance import cases
 from tests.engine.temporal.oracle import Graph, Lasso, Position, Step, fairness_of, graph_of, lassos
+from tests.engine.temporal.strategies import cases
 from tests.engine.temporal.tableau import guesses, refuted, subformulas
 from tests.engine.temporal.walks import Case, Walk
 from tests.engine.temporal.walks import formula as formula_of

@@ -28,10 +28,10 @@ from checker.proofs.first_order.shapes import sort_of
 from checker.proofs.first_order.transition_formulas import EncodedPredicate, FormulaModel
 from checker.proofs.first_order.values import Items, Record, Table, Value, member, tag_of
 from checker.proofs.solvers.z3_solver import Z3Solver
-from tests.programs.chance import Chance
 from tests.programs.models import load
 from tests.programs.oracles import sampled
 from tests.programs.predicates import expression, predicates_source
+from tests.programs.random_source import Chance
 from tests.proofs.first_order.grounding import Instance
 
 STATES = 24

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from checker.library.discovery import find
-from tests.proofs.first_order.both_ways import BothWays
+from tests.proofs.first_order.two_encodings import BothWays
 
 CASES: list[tuple[str, dict[str, Any]]] = [
     *(("two-phase-commit", {"rms": size}) for size in (1, 2, 3, 4)),

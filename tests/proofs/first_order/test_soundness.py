@@ -17,7 +17,7 @@ from checker.proofs.first_order.efforts import QUICK
 from checker.proofs.first_order.induction import InductionProver, InductionResult
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
-from tests.proofs.first_order.both_ways import BothWays
+from tests.proofs.first_order.two_encodings import BothWays
 
 FALSE = {
     "two-phase-commit-decides-early": "consistency",

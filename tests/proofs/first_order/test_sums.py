@@ -7,8 +7,8 @@ from checker.proofs.first_order.logic import Apply, Sort, Symbol
 from checker.proofs.first_order.quorum_sizes import QuorumFamily
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.sums import Sum, quorum_axiom, sum_axioms
-from tests.proofs.first_order.both_ways import possible
 from tests.proofs.first_order.grounding import Instance
+from tests.proofs.first_order.two_encodings import possible
 
 NODE = Sort("Node", object)
 

@@ -26,9 +26,9 @@ from checker.proofs.symbolic import bags, casewise, fresh, integers, normal_form
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.symbolic.lifting import lift
 from checker.proofs.symbolic.transition_formulas import SymbolicStep
-from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
 from tests.programs.oracles import reachable, sampled
+from tests.programs.random_source import Chance
 from tests.proofs.symbolic.oracles import STUCK, OracleComparison, built, same_in_all
 from tests.proofs.symbolic.pinned import Known, TooManyWays
 

@@ -23,8 +23,8 @@ from checker.proofs.symbolic.transition_formulas import SymbolicModel
 from checker.proofs.unrolling import Unrolling
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.engine.native.specs import Detour, Fenced, Passing, Returning
-from tests.programs.chance import Chance
 from tests.programs.models import load, model_source
+from tests.programs.random_source import Chance
 from tests.proofs.locks import TestAndSet
 from tests.proofs.symbolic.test_programs import limits
 

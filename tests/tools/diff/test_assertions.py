@@ -10,7 +10,7 @@ from checker.engine.declare import declare
 from checker.tools.diff.fault_model import FaultModel, find_weaker_faults
 from checker.tools.diff.same_property import PropertyMatcher
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import IMPORTS, edited
+from tests.tools.diff.text_versions import IMPORTS, edited
 
 SPEC = """
 MOST = 1

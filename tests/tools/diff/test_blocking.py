@@ -10,7 +10,7 @@ import pytest
 from checker.library.dependencies import Dependencies
 from checker.library.discovery import load_file
 from checker.tools.diff.version_modules import VersionModules, list_functions, running
-from tests.tools.diff.test_since import commit, diff, repository  # noqa: F401 - a fixture
+from tests.tools.diff.test_git_revisions import commit, diff, repository  # noqa: F401 - a fixture
 
 ROUTER = """
 ROUTES = {}

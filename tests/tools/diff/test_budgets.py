@@ -12,7 +12,7 @@ from checker.tools.diff import compared_properties as comparison
 from checker.tools.diff import searching
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import IMPORTS, outcomes
+from tests.tools.diff.text_versions import IMPORTS, outcomes
 
 SPEC = """
 @frozen

@@ -17,7 +17,7 @@ from checker.result.difference import Difference, Safety
 from checker.tools.diff import compared_properties
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import compare_classes
+from tests.tools.diff.text_versions import compare_classes
 
 TICKETS = '''
 """Tickets are handed out, and each is served once."""

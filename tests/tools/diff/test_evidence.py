@@ -9,9 +9,9 @@ import pytest
 
 from checker.report.difference import format_headline, render
 from checker.report.difference_report import DifferenceReport
-from tests.tools.diff.comparing import compare, edited, outcomes
 from tests.tools.diff.test_diff import TICKETS
 from tests.tools.diff.test_rolling import GREETS
+from tests.tools.diff.text_versions import compare, edited, outcomes
 
 Edits = tuple[tuple[str, str], ...]
 

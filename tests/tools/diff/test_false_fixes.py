@@ -12,7 +12,7 @@ from checker.result.difference import Difference, Obstacle
 from checker.tools.diff import confirmation
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import compare, edited, outcomes
+from tests.tools.diff.text_versions import compare, edited, outcomes
 
 RETRY = """
 ATTEMPTS = 1

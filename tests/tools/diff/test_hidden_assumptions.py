@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from checker.report.difference import format_headline, render
-from tests.tools.diff.comparing import compare, edited, outcomes
+from tests.tools.diff.text_versions import compare, edited, outcomes
 
 WORKER = """
 @frozen

@@ -11,7 +11,7 @@ from checker.lang.errors import SpecError
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Safety
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import compare, edited, outcomes
+from tests.tools.diff.text_versions import compare, edited, outcomes
 
 BILLING = """
 from quorate import *

@@ -14,7 +14,7 @@ from checker.tools.diff.changed import list_edits
 from checker.tools.diff.same_property import Match, PropertyMatcher
 from checker.tools.diff.step_code import StepCode
 from checker.tools.diff.versions import Version, two_versions
-from tests.tools.diff.comparing import edited, same_steps
+from tests.tools.diff.text_versions import edited, same_steps
 
 HEAD = """
 import logging

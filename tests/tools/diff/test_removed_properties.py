@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.tools.diff.comparing import compare_classes, edited, outcomes
 from tests.tools.diff.test_diff import TICKETS
+from tests.tools.diff.text_versions import compare_classes, edited, outcomes
 
 NAME = "only_given_tickets_are_served"  # so long that the name of its copy is similar to it
 

@@ -24,7 +24,7 @@ from checker.tools.mutate.mutant_schema import select_joinable
 from checker.tools.mutate.mutants import mutants_of
 from checker.tools.mutate.mutation_run import MutationRequest, mutate
 from checker.tools.mutate.survival import MutationLimits, check_mutant, check_reference
-from tests.tools.diff.comparing import IMPORTS
+from tests.tools.diff.text_versions import IMPORTS
 
 SPEC = """
 class State(Shared):

@@ -16,8 +16,8 @@ from checker.tools.diff.same_program import Numbering, Terms
 from checker.tools.diff.versions import two_versions
 from checker.tools.mutate.mutants import mutants_of, mutated
 from specs.transactions.two_phase_commit import State, TwoPhaseCommit
-from tests.tools.diff.comparing import same_steps
 from tests.tools.diff.test_diff import TICKETS
+from tests.tools.diff.text_versions import same_steps
 
 LOCALS = TICKETS.replace(
     "        if s.served >= s.given:\n            return None\n",

@@ -15,7 +15,7 @@ from checker.tools.diff.old_properties import check_old_properties
 from checker.tools.diff.same_property import Match, PropertyMatcher, properties_of
 from checker.tools.diff.searching import Searching
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import IMPORTS, compare, compare_classes, edited, outcomes
+from tests.tools.diff.text_versions import IMPORTS, compare, compare_classes, edited, outcomes
 
 LOCK = """
 class Node(Sort):

@@ -11,7 +11,7 @@ import pytest
 from checker.lang.errors import CallError
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Difference, Obstacle
-from tests.tools.diff.comparing import compare, outcomes
+from tests.tools.diff.text_versions import compare, outcomes
 from tests.unlowered import FIXED, LATE, LEARNS, LIVENESS, LOWERED, edit, run, write
 
 Edits = Sequence[tuple[str, str]]

@@ -16,7 +16,7 @@ from checker.result.difference import Difference
 from checker.result.result import Result
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import IMPORTS, compare_classes, outcomes
+from tests.tools.diff.text_versions import IMPORTS, compare_classes, outcomes
 
 SPEC = """
 @frozen

@@ -14,7 +14,7 @@ from checker.frontend.equivalence.same_code import SameCode
 from checker.lang.errors import CallError
 from checker.tools.diff.changed import changed_methods
 from checker.tools.diff.versions import is_revision, two_versions, version_and_origin
-from tests.tools.diff.comparing import same_steps
+from tests.tools.diff.text_versions import same_steps
 
 LEDGER = '''
 from enum import Enum

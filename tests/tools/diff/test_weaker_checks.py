@@ -21,7 +21,7 @@ from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.searching import Searching
 from checker.tools.diff.version_modules import list_functions
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import IMPORTS, compare, edited, outcomes
+from tests.tools.diff.text_versions import IMPORTS, compare, edited, outcomes
 
 WALLET = """
 from typing import Literal

@@ -10,8 +10,8 @@ import pytest
 from checker.report.mutation import render_json
 from checker.tools.mutate.mutation_run import MutationRequest
 from checker.tools.mutate.vacuity import check_vacuity
-from tests.tools.diff.comparing import edited
 from tests.tools.diff.test_diff import TICKETS
+from tests.tools.diff.text_versions import edited
 
 
 def test_a_part_that_prevents_an_exception_is_needed(tmp_path: Path) -> None:

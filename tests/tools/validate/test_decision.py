@@ -11,7 +11,7 @@ import pytest
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 from specs.transactions.two_phase_commit_sites import TwoPhaseCommitSites
-from tests.tools.validate.written import Plodder, Written, behaviour, judged, less
+from tests.tools.validate.generated_logs import Plodder, Written, behaviour, judged, less
 
 MODELS = [TwoPhaseCommit(rms=4), TwoPhaseCommitSites(), Paxos()]
 

@@ -18,7 +18,7 @@ from checker.tools.validate.partial_values import fits, parse_partial
 from checker.tools.validate.validator import ValidationRequest, validate
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.tools.validate.written import judged, write
+from tests.tools.validate.generated_logs import judged, write
 
 
 @frozen

@@ -19,7 +19,7 @@ from checker.library.discovery import find
 from specs.consensus.raft import Raft
 from specs.consensus.raft.raft_from_etcd import EtcdNode
 from tests.frontend.processes.shown_specs import LostUpdate
-from tests.tools.validate.written import Plodder, behaviour, less
+from tests.tools.validate.generated_logs import Plodder, behaviour, less
 
 pytest_plugins = ["pytester"]
 

@@ -9,8 +9,8 @@ import pytest
 from checker.engine.declare import declare
 from checker.lang.errors import SpecError
 from tests.engine.native.emit.test_graphs import differences
-from tests.programs.chance import Chance
 from tests.programs.models import load, model_source
+from tests.programs.random_source import Chance
 
 STATES = 6
 FLAGS = ("-Wno-tautological-compare", "-Wno-unused-but-set-variable")

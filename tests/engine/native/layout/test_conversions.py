@@ -43,7 +43,7 @@ from tests.engine.native.layout.harness import (
     packed,
     roomiest,
 )
-from tests.engine.native.layout.kinds import (
+from tests.engine.native.layout.random_types import (
     CHOSEN,
     COLOURS,
     MESSAGE,

@@ -19,7 +19,7 @@ from checker.lang.types import BagType, FiniteType, IntType, MapType, SeqType, S
 from checker.lang.values import Bag
 from checker.pytest_support.strategies import strategy
 from tests.engine.native.layout.harness import BOOL, INT, Escape, Library, Operation, carried
-from tests.engine.native.layout.kinds import CHOSEN, LARGE, MESSAGE, random_kinds
+from tests.engine.native.layout.random_types import CHOSEN, LARGE, MESSAGE, random_kinds
 
 Model = Callable[..., Any]
 Case = tuple[Operation, Model]

@@ -36,7 +36,7 @@ from specs.consensus.paxos import Paxos, Voting
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.engine.native.layout.harness import PRELUDE, carried, compiled, packed, roomiest, unpacked
-from tests.engine.native.layout.kinds import CHOSEN, LARGE, MESSAGE, NODES, random_kinds, record
+from tests.engine.native.layout.random_types import CHOSEN, LARGE, MESSAGE, NODES, random_kinds, record
 
 QUICK = settings(
     max_examples=300,

@@ -35,7 +35,15 @@ from checker.lang.types import (
 )
 from checker.pytest_support.strategies import strategy
 from tests.engine.native.layout.harness import carried
-from tests.engine.native.layout.kinds import CLIENTS, COLOURS, NODES, Client, Node, random_kinds, record
+from tests.engine.native.layout.random_types import (
+    CLIENTS,
+    COLOURS,
+    NODES,
+    Client,
+    Node,
+    random_kinds,
+    record,
+)
 from tests.engine.native.symmetry.harness import (
     COUNTLESS,
     Box,

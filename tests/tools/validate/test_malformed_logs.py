@@ -12,7 +12,7 @@ from checker.lang.errors import CallError
 from checker.tools.validate.events import parse_events
 from checker.tools.validate.log_values import Line, Log
 from specs.transactions.two_phase_commit_sites import TwoPhaseCommitSites
-from tests.tools.validate.written import behaviour, less
+from tests.tools.validate.generated_logs import behaviour, less
 
 NONSENSE = [
     None, True, 3, -1, 1.5, "", "rm1", "x\"}", [], [[]], {}, {"": 0}, {"#set": 3}, {"#set": [[]]}, {"#map": 0},

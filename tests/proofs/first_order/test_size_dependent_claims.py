@@ -12,7 +12,7 @@ from checker.lang import Model, Size, action, always, frozen, initial, lemma
 from checker.lang.errors import SpecError
 from checker.result.diagnostics import WarningCode
 from checker.result.result import Evidence, Result
-from tests.proofs.first_order.small_truths import FALSE_WITH, Node, Up
+from tests.proofs.first_order.size_dependent_models import FALSE_WITH, Node, Up
 
 
 def said(run: Callable[[], Result]) -> set[Evidence] | None:

@@ -11,7 +11,7 @@ from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.deadlocks import is_deadlock
 from checker.result.result import Evidence
-from tests.engine.search.found import found
+from tests.engine.search.raw_search import found
 from tests.engine.search.waiting import Unanswered, UnansweredAndUnmarked, UnansweredBehindABoundary
 
 

@@ -9,7 +9,7 @@ import pytest
 from checker.engine.declare import declare
 from checker.lang import frozen
 from specs.transactions.two_phase_commit import State, TwoPhaseCommit
-from tests.lang.slips import COUNTER, cluster, counter, declared
+from tests.lang.mistake_templates import COUNTER, cluster, counter, declared
 
 ACTION = "looks like an action, and nothing calls it: is @action missing?"
 PROPERTY = "looks like a property, and nothing calls it: is @always missing?"

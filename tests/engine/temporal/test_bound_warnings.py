@@ -36,9 +36,9 @@ from checker.lang.temporal import Taken
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.result import Result
 from specs.availability.heartbeat_nodes import HeartbeatNodes
-from tests.engine.temporal.chance import bounded_cases
 from tests.engine.temporal.engines import ENGINES, run, verdicts
 from tests.engine.temporal.oracle import Graph, Position, Step, fairness_of, graph_of, matches
+from tests.engine.temporal.strategies import bounded_cases
 from tests.engine.temporal.tableau import guesses, refuted
 from tests.engine.temporal.walks import Case, Tree
 

@@ -97,7 +97,7 @@ def test_a_non_bool_result_is_located_in_the_spec(what: str) -> None:
     }
     assert error.problem.code == "property/not-a-bool"
     assert (Path(place.file).name, lines[place.line - 1][place.column - 1 : (place.end or 0) - 1]) == (
-        "test_texts.py",
+        "test_formula_descriptions.py",
         expected[what],
     )
 

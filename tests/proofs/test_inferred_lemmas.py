@@ -18,8 +18,8 @@ from checker.result.result import Evidence, Result
 from specs.transactions import two_phase_commit
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 from tests.proofs import locks
-from tests.proofs.blind import prove_blindly
 from tests.proofs.locks import FencedLease, Peterson, TestAndSet, TicketLock
+from tests.proofs.without_search import prove_blindly
 
 
 def without_lemmas(folder: Path) -> Model[Any]:

@@ -15,7 +15,7 @@ from checker.engine.native.quick_build import model_unit, runtime_unit
 from checker.library.discovery import library
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.engine.native.other_machines import MACHINES, WARNINGS, c_of, complaints
+from tests.engine.native.cross_compilation import MACHINES, WARNINGS, c_of, complaints
 from tests.engine.native.runtime.harness import MODELS
 from tests.engine.native.specs import Ladder
 from tests.manifest import PYTHON_ONLY

@@ -18,7 +18,7 @@ from checker.lang import (
     refines,
 )
 from tests.engine.temporal.refinement.test_fairness import Lamp, Switch, SwitchWeak
-from tests.engine.temporal.refinement.test_fairness_kept import HalfFairBattery
+from tests.engine.temporal.refinement.test_fairness_preservation import HalfFairBattery
 
 ENGINES = ["python", "native"]
 each_engine = pytest.mark.parametrize("engine", ENGINES)

@@ -18,7 +18,7 @@ from checker.result.exploration import Exploration
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommitUnilateralAbort
 from tests.engine.native.specs import Detour, Endless, Fenced
-from tests.engine.search.found import found
+from tests.engine.search.raw_search import found
 from tests.engine.search.waiting import (
     Polling,
     PollingAndLeaving,

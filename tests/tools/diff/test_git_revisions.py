@@ -18,10 +18,10 @@ from checker.cli.app import group
 from checker.report.verdict_line import format_verdict_line
 from checker.tools.diff.discovery import BASES, discover
 from tests.library.scenarios import HEADER, HERE, READS_FILES, SCENARIOS, link, model, spec, write
-from tests.tools.diff.comparing import IMPORTS
 from tests.tools.diff.test_false_fixes import RETRY
 from tests.tools.diff.test_pull_requests import BACKUP, QUORUM, VOTES
 from tests.tools.diff.test_versions import git
+from tests.tools.diff.text_versions import IMPORTS
 
 UNCHANGED = (0, "PASS: no spec has changed\n")
 CONFIGURABLE = spec(fields="limit: int = 2", limit="self.limit")
