@@ -69,8 +69,9 @@ def command(*, spec: str, constants: tuple[str, ...], graph: str | None, max_sta
 
 
 def _list_companions(spec: str, cls: type[Any]) -> list[Section]:
-    """Return sections with the specs that prove this one, and with its variants."""
+    """Return sections with the evidence for a library spec, the specs that prove it, and its variants."""
     from checker.library.discovery import list_variants
+    from checker.library.evidence import list_evidence
     from checker.library.references import find_proof_file, list_proofs, list_references
     from checker.report.text import Section
 
@@ -83,11 +84,12 @@ def _list_companions(spec: str, cls: type[Any]) -> list[Section]:
         for name, variant in list_variants(spec, cls)
         if name not in proofs
     ]
-    return [
-        Section(title, tuple(entries))
-        for title, entries in (("proof", rows), ("variants", variants))
-        if entries
+    sections = [
+        Section("evidence", tuple(list_evidence(spec)), "Constants that are not named have their defaults."),
+        Section("proof", tuple(rows)),
+        Section("variants", tuple(variants)),
     ]
+    return [section for section in sections if section.rows]
 
 
 def write_graph(declaration: Declaration, file: str, max_states: int | None) -> None:

@@ -12,7 +12,7 @@ from checker.lang import Cluster
 from checker.lang.hints import sort_sizes
 from checker.lang.model import constants_of
 from checker.library.discovery import library
-from tests.manifest import AUXILIARY, TABLES
+from tests.manifest import TABLES
 
 Entry = dict[str, Any]
 RUNS = {entry["spec"]: entry for entry in TABLES["runs"]}
@@ -42,11 +42,6 @@ def list_mappings(spec: str) -> dict[str, str]:
     """Return the abstract spec of each refinement mapping, by the mapping's name."""
     ids = {cls: name for name, cls in SPECS.items()}
     return {mapping.name: ids[mapping.abstract] for mapping in declare_default(find_mapped(spec)).refinements}
-
-
-def find_abstract(spec: str) -> str:
-    (abstract,) = list_mappings(spec).values()
-    return abstract
 
 
 def list_checks(spec: str, prop: str | None = None) -> list[Entry]:
@@ -108,7 +103,8 @@ def find_largest(entries: list[Entry]) -> Entry:
 
 
 def format_constants(constants: dict[str, int]) -> str:
-    return " ".join(f"{name}={value}" for name, value in constants.items()) or "its only size"
+    shown = [f"{name}={value}" for name, value in constants.items()]
+    return " ".join(each for each in shown if each != "disk_losses=0")
 
 
 def format_names(names: Iterable[str]) -> str:
@@ -122,32 +118,22 @@ def format_check(spec: str) -> str:
     text = format_constants(measure(entry)) + bounds + only
     for cluster in select("cluster", spec)[:1]:
         if cluster.get("unbounded_network", True):
-            unbounded = {"max_in_flight", *["crashes"] * cluster.get("any_crashes", True)}
+            unbounded = (
+                {"max_in_flight", "crashes"} if cluster.get("any_crashes", True) else {"max_in_flight"}
+            )
             fixed = {name: value for name, value in measure(cluster).items() if name not in unbounded}
             scope = "most safety properties" if "bounded" in cluster else "safety"
             text += f"<br>{scope} on an unbounded network: {format_constants(fixed)}"
     return text
 
 
-def format_proof(proof: Entry) -> str:
-    bounds = ", within bounds" if proof.get("bounds_left") else ""
-    fixed = {name: value for name, value in measure(proof).items() if name not in proof.get("any", ())}
-    if "any" in proof:
-        text = f"**any size{bounds}**: any {', '.join(proof['any'])}"
-        text += f", if {format_names(proof['provided'])}" if "provided" in proof else ""
-        text += f"; {format_constants(fixed)}" if fixed else ""
-    else:
-        text = f"**this size{bounds}**: {format_constants(fixed)}"
-    text += f"; in `{proof['spec']}`" if "of" in proof else ""
-    return text + (f"; except {format_names(list_unproved(proof))}" if list_unproved(proof) else "")
-
-
-def format_proofs(spec: str) -> str:
-    """Show the proof for any size, and the largest one for a fixed size unless that adds nothing."""
-    proofs, fixed = select("any_size", spec), select("proof", spec)
-    if fixed and all(list_unproved(proof) for proof in proofs):
-        proofs.append(find_largest(fixed))
-    return "<br>".join(map(format_proof, proofs)) or "no"
+def format_strength(spec: str) -> str:
+    """Name the strongest proof that covers all safety properties."""
+    for table, text in (("any_size", "any size"), ("proof", "this size")):
+        for proof in select(table, spec):
+            if not list_unproved(proof):
+                return f"{text}, within bounds" if proof.get("bounds_left") else text
+    return "no"
 
 
 def format_mappings(spec: str) -> str:
@@ -171,36 +157,23 @@ def format_table(header: list[str], rows: Iterable[list[str]]) -> str:
     return "".join(f"| {' | '.join(row)} |\n" for row in (header, ["---"] * len(header), *rows))
 
 
-def format_protocols() -> str:
-    """One row for each correct spec, those that run first."""
-    others = sorted(SPECS.keys() - AUXILIARY - RUNS.keys())
-    return format_table(
-        ["spec", "runs", "checked", "proved", "refines"],
-        (
-            [f"`{spec}`", format_use(spec), format_check(spec), format_proofs(spec), format_mappings(spec)]
-            for spec in (*RUNS, *others)
-        ),
-    )
-
-
-def format_refinements() -> str:
-    """One row for each refinement that stands in for a proof, with all instances that check it."""
+def format_references() -> str:
+    """One row for each reference implementation, with its largest check and the limits of its proof."""
     rows = []
-    for spec, entry in REFINEMENTS.items():
-        ((name, abstract),) = list_mappings(spec).items()
-        sizes = "<br>".join(
-            format_constants(measure(check)) for check in list_checks(find_mapped(spec), name)
-        )
-        rows.append([f"`{find_mapped(spec)}`", f"`{abstract}`", sizes, f"`{entry['broken']}`"])
-    return format_table(["spec", "refines", "checked", "violated by the mistake of"], rows)
+    for reference in TABLES["reference"]:
+        spec = reference["spec"]
+        (proof,) = select("any_size", spec)
+        assert format_strength(spec) == "any size"
+        assert "provided" not in proof
+        fixed = {name: value for name, value in measure(proof).items() if name not in proof["any"]}
+        unproved = f"`{reference['unproved']}`" if "unproved" in reference else ""
+        rows.append([f"`{spec}`", format_check(spec), format_constants(fixed), unproved])
+    return format_table(["spec", "checked", "the proof for any size keeps", "not proved"], rows)
 
 
-def format_obstacles() -> str:
-    """One row for each spec that states why it has no proof for any size."""
+def format_running() -> str:
+    """One row for each spec whose code runs as a service or in the client."""
     return format_table(
-        ["spec", "obstacle", "nearest proof"],
-        (
-            [f"`{entry['spec']}`", entry["obstacle"], f"`{entry['nearest']}`" if "nearest" in entry else ""]
-            for entry in TABLES["no_any_size"]
-        ),
+        ["runs as", "spec", "proved", "refines"],
+        ([format_use(spec), f"`{spec}`", format_strength(spec), format_mappings(spec)] for spec in RUNS),
     )

@@ -4,9 +4,11 @@ import inspect
 import re
 
 import pytest
+from click.testing import CliRunner
 
 from checker.api import check_model as check
 from checker.api import prove_model as prove
+from checker.cli.show import command as show_command
 from checker.engine.declare import declare
 from checker.frontend.methods import find_method
 from checker.lang import frozen
@@ -14,6 +16,7 @@ from checker.lang.errors import SpecError
 from checker.lang.node_handlers import is_generated_cluster, parts_of
 from checker.lang.source import is_generated
 from checker.library.discovery import find
+from checker.library.evidence import list_evidence
 from impl.services.registry import SERVICES
 from specs.client import lease_lock, updates, vote
 from tests.impl.test_representation import protocol_of
@@ -22,11 +25,7 @@ from tests.specs import evidence
 from tests.specs.evidence import REFINEMENTS, RUNS
 
 PAGE = MANIFEST.parents[1] / "docs" / "protocols" / "evidence.md"
-TABLES = {
-    "protocols": evidence.format_protocols,
-    "refinements": evidence.format_refinements,
-    "obstacles": evidence.format_obstacles,
-}
+TABLES = {"references": evidence.format_references, "running": evidence.format_running}
 OBSTACLES = evidence.TABLES["no_any_size"]
 
 
@@ -124,6 +123,39 @@ def test_a_one_page_spec_has_a_proof_for_any_size_or_an_obstacle():
 def test_the_prover_refuses_a_spec_for_the_stated_reason(entry):
     with pytest.raises(SpecError, match=entry["refused"]):
         prove(find(entry["spec"])(), any_size=True)
+
+
+@pytest.mark.parametrize(
+    ("spec", "label", "text"),
+    [
+        ("two-phase-commit", "checked", "rms=10"),
+        ("raft-reads-as-raft", "checked", "within bounds; only as_raft"),
+        ("raft", "safety checked", "any number of messages and crashes; max_term=3"),
+        ("raft-deployed", "safety checked", "; except "),
+        ("raft", "proved, any size", "in raft-any-size"),
+        ("quorum-register", "proved, any size", "read_quorum + write_quorum > replicas"),
+        ("optimistic-lock", "proved, any size", "within bounds; except serializability"),
+        ("failover-servers", "proved, this size", "within bounds"),
+        ("reference-quorum-register", "not proved", "linearizable"),
+        ("zab", "refinement", "checked in zab-refinement; the mistake of zab-broadcasts-early"),
+        ("simple-raft", "no proof for any size", "The nearest proof is that of raft-any-size."),
+    ],
+)
+def test_evidence_of_a_spec_states_its_limits(spec, label, text):
+    assert any(name == label and text in description for name, description in list_evidence(spec))
+
+
+def test_unfinished_or_failing_search_is_no_evidence():
+    inconclusive = [entry for entry in evidence.TABLES["model"] if entry["verdict"] == "unknown"]
+    for spec in {inconclusive[0]["spec"], "raft-forgets-vote"}:
+        complete = [entry for entry in evidence.select("model", spec) if "exhaustive" in entry["verdict"]]
+        assert [label for label, _ in list_evidence(spec)].count("checked") == len(complete)
+
+
+def test_show_prints_the_evidence():
+    printed = CliRunner().invoke(show_command, ["consensus"]).output.partition("\nevidence\n")[2]
+    assert re.search(r"checked +values=3\n", printed)
+    assert re.search(r"proved, any size +any values\n", printed)
 
 
 def test_tables_are_current(request):
