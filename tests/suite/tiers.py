@@ -1,4 +1,4 @@
-"""A pytest plugin that derives each test's tier and shard from its measured duration. See CONTRIBUTING.md.
+"""A pytest plugin that derives each test's tier and shard from its measured duration. See tests/README.md.
 
 pytest-split has shards but no tiers, and would need a second file that lists every test.
 """
