@@ -98,14 +98,14 @@ HEAVY = ["z3", "rich", "click", "typer", "psutil", "hypothesis", "pytest", "mypy
 
 def modules() -> dict[str, Path]:
     """Every module of the project by its name."""
-    found = {}
+    graph = {}
     for folder in ("checker", "specs", "impl"):
         for path in sorted((ROOT / folder).rglob("*.py")):
             if path.parent == ROOT / "specs/exercises":
                 continue  # no package: the grader loads a lab by its path, as it does a lecturer's file
             parts = path.relative_to(ROOT).with_suffix("").parts
-            found[".".join(parts[:-1] if parts[-1] == "__init__" else parts)] = path
-    return found
+            graph[".".join(parts[:-1] if parts[-1] == "__init__" else parts)] = path
+    return graph
 
 
 MODULES = modules()
@@ -114,7 +114,7 @@ MODULES = modules()
 @cache
 def imports(path: Path, *, for_types: bool = False) -> frozenset[str]:
     """The modules that a file imports anywhere in it; those for type checkers alone only if asked."""
-    found: set[str] = set()
+    result: set[str] = set()
     skipped: set[ast.AST] = set()
     for node in ast.walk(ast.parse(path.read_text())):
         if isinstance(node, ast.If) and "TYPE_CHECKING" in ast.unparse(node.test) and not for_types:
@@ -122,12 +122,12 @@ def imports(path: Path, *, for_types: bool = False) -> frozenset[str]:
         if node in skipped:
             continue
         if isinstance(node, ast.Import):
-            found.update(alias.name for alias in node.names)
+            result.update(alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
             assert node.level == 0, f"{path}: imports are absolute"
             names = {f"{node.module}.{alias.name}" for alias in node.names}
-            found.update(name if name in MODULES else str(node.module) for name in names)
-    return frozenset(found)
+            result.update(name if name in MODULES else str(node.module) for name in names)
+    return frozenset(result)
 
 
 def within(name: str, package: str) -> bool:
@@ -175,7 +175,7 @@ def test_the_engines_import_each_other_in_one_direction() -> None:
     graph: dict[str, set[str]] = {}
     for name, path in MODULES.items():
         if name.startswith("checker.engine."):
-            used = {each.split(".")[2] for each in imports(path) if each.startswith("checker.engine.")}
+            used = {module.split(".")[2] for module in imports(path) if module.startswith("checker.engine.")}
             graph.setdefault(own := name.split(".")[2], set()).update(used - {own})
     TopologicalSorter(graph).prepare()  # raises CycleError
 
@@ -252,8 +252,10 @@ def test_hypothesis_and_pytest_are_imported_for_tests_only() -> None:
 def loaded_by(statement: str) -> set[str]:
     """The modules that a fresh Python has loaded after one statement."""
     code = f"import sys\n{statement}\nprint(*sys.modules)"
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True, cwd=ROOT)
-    return set(done.stdout.split())
+    result = subprocess.run(
+        [sys.executable, "-c", code], capture_output=True, text=True, check=True, cwd=ROOT
+    )
+    return set(result.stdout.split())
 
 
 LIGHT = [
@@ -297,6 +299,6 @@ def test_the_command_line_answers_before_it_loads_the_engines() -> None:
 
 def test_the_table_forgets_nothing() -> None:
     """A new package of `checker` needs a row, so that its dependencies are a decision."""
-    there = {".".join(name.split(".")[:2]) for name in MODULES if within(name, "checker")}
+    packages = {".".join(name.split(".")[:2]) for name in MODULES if within(name, "checker")}
     decided = {package for package in ALLOWED if within(package, "checker") and package.count(".") == 1}
-    assert there - {"checker", CLI, *ENTRY_POINTS} == decided
+    assert packages - {"checker", CLI, *ENTRY_POINTS} == decided

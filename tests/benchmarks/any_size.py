@@ -41,32 +41,32 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
         () if quick else provers
     ):  # the first run writes bytecode, and the tables of the peers' parsers
         prover.prove(cases[0], 0)
-    found: dict[Case, list[tuple[Prover, list[Proof]]]] = {
+    proofs_by_case: dict[Case, list[tuple[Prover, list[Proof]]]] = {
         case: [(prover, []) for prover in provers] for case in cases
     }
     for seed in range(runs):
         for case in cases:
-            for prover, past in found[case]:
+            for prover, past in proofs_by_case[case]:
                 past.append(prover.prove(case, seed))
     names = [peer.name for peer in peers]
     columns = ["model", "program", "proves", "command, s", "CPU, s", "slowest query, s"]
     lines = head([*columns, *(f"time relative to {name}" for name in names)])
-    return [*lines, *(line for case in cases for line in rows(case, found[case], names)), *missing]
+    return [*lines, *(line for case in cases for line in rows(case, proofs_by_case[case], names)), *missing]
 
 
-def rows(case: Case, found: Found, peers: Sequence[str]) -> list[str]:
+def rows(case: Case, proofs_by_case: Found, peers: Sequence[str]) -> list[str]:
     """A row for each prover: medians, the slowest query of any round, and its time relative to that of some peers."""
-    by_name = {prover.name: proofs for prover, proofs in found}
+    by_name = {prover.name: proofs for prover, proofs in proofs_by_case}
     lines = []
-    for prover, proofs in found:
+    for prover, proofs in proofs_by_case:
         everything = isinstance(prover, Ours) and prover.everything
-        queries = [one.slowest_s for one in proofs if one.slowest_s is not None]
+        queries = [proof.slowest_s for proof in proofs if proof.slowest_s is not None]
         cells = [
             case.spec,
             prover.name,
             "everything" if everything else f"`{case.safety}`",
-            f"{median(one.wall_s for one in proofs):.1f}",
-            f"{median(one.cpu_s for one in proofs):.1f}",
+            f"{median(proof.wall_s for proof in proofs):.1f}",
+            f"{median(proof.cpu_s for proof in proofs):.1f}",
             f"{max(queries):.2f}" if queries else NOTHING,
         ]
         lines.append(row([*cells, *(_relative(proofs, by_name.get(name)) for name in peers)]))
@@ -77,4 +77,4 @@ def _relative(proofs: Sequence[Proof], others: Sequence[Proof] | None) -> str:
     """How many times as long one command takes as the other: the median of the ratios of the rounds."""
     if others is None:
         return NOTHING
-    return f"{median(one.wall_s / other.wall_s for one, other in zip(proofs, others, strict=True)):.2f}"
+    return f"{median(proof.wall_s / other.wall_s for proof, other in zip(proofs, others, strict=True)):.2f}"

@@ -78,17 +78,17 @@ def trade(folder: Path, transfers: int) -> None:
     """Make so many transfers, some at once."""
     banks = {bank.me: bank for bank in (Bank(folder, name) for name in NODES)}
     first, customer = next(iter(banks)), Customer()
-    for begun in range(0, transfers, AT_ONCE):
+    for left in range(0, transfers, AT_ONCE):
         names = [
             f"{YEAR_2026_MS + number:012x}70008{number:015x}:cash@n1:ann@n2:1"
-            for number in range(begun, begun + AT_ONCE)
+            for number in range(left, left + AT_ONCE)
         ]
         due = [(first, Input(name, Request(name), customer)) for name in names]
         while due:
             inputs = defaultdict(list)
             for to, input_ in due:
                 inputs[to].append(input_)
-            due = [follows for me, heard in inputs.items() for follows in banks[me].turn(heard)]
+            due = [follows for me, inbox in inputs.items() for follows in banks[me].turn(inbox)]
     for bank in banks.values():
         bank.disk.close()
     assert customer.done == transfers
@@ -96,8 +96,8 @@ def trade(folder: Path, transfers: int) -> None:
 
 def main(transfers: int) -> None:
     """Measure the first bank."""
-    with TemporaryDirectory() as place:
-        folder = Path(place) / "banks"
+    with TemporaryDirectory() as directory:
+        folder = Path(directory) / "banks"
         make(folder, NODES, "two-phase-bank")
         trade(folder, transfers)
         disk = sum(file.stat().st_size for file in (folder / "n1").glob("node.db*"))

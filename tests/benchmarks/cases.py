@@ -117,17 +117,17 @@ def proofs(*, quick: bool) -> list[Proving]:
     """Proofs by induction, and shortest counterexamples of broken variants."""
     rms, ballot = (3, 1) if quick else (7, 2)
     paxos = f"acceptors=3 values=2 max_ballot={ballot}"
-    found = [
+    cases = [
         Proving(TWO_PHASE, f"rms={rms}", "induction", TWO_PHASE_SAFETY),
         Proving("paxos", paxos, "induction", PAXOS_SAFETY),
     ]
     if quick:
-        return [*found, *broken()[:1]]
+        return [*cases, *list_broken_variants()[:1]]
     raft = Proving("raft", "", "induction", RAFT_SAFETY)
-    return [*found, raft, *(case for case in broken() if case.spec in REFUTED)]
+    return [*cases, raft, *(case for case in list_broken_variants() if case.spec in REFUTED)]
 
 
-def shown_by_lassos() -> set[str]:
+def list_lasso_variants() -> set[str]:
     """The broken variants that only a lasso refutes: bounded checking is about finite behaviours."""
     entries = tomllib.loads(MANIFEST.read_text())["model"]
     violated = [entry for entry in entries if entry["verdict"] == "violated"]
@@ -135,7 +135,7 @@ def shown_by_lassos() -> set[str]:
     return lassos - {entry["spec"] for entry in violated if "loop" not in entry}
 
 
-def broken() -> list[Proving]:
+def list_broken_variants() -> list[Proving]:
     """The first entry of each broken variant of the manifest, which knows the length of a shortest trace."""
     entries = tomllib.loads(MANIFEST.read_text())["model"]
     firsts = {
@@ -143,8 +143,8 @@ def broken() -> list[Proving]:
         for entry in reversed(entries)
         if entry["verdict"] == "violated" and "loop" not in entry and entry.get("engine") != "python"
     }
-    found = []
+    cases = []
     for spec, entry in reversed(firsts.items()):
         constants = " ".join(f"{name}={str(value).lower()}" for name, value in entry["constants"].items())
-        found.append(Proving(spec, constants, "bmc", (entry["property"],), steps=entry["steps"]))
-    return found
+        cases.append(Proving(spec, constants, "bmc", (entry["property"],), steps=entry["steps"]))
+    return cases

@@ -117,13 +117,13 @@ async def fill(store: Store, keys: int, length: int) -> None:
     """Write so many keys, with random values of a length."""
     random = Random(0)
     clients = min(64, keys)
-    all_there = asyncio.Barrier(clients)
+    barrier = asyncio.Barrier(clients)
 
     async def share(client: int) -> None:
         names = [f"filling-{number}" for number in range(client, keys, clients)]
         took: list[float] = []
         requests = (store.put(name, random.randbytes(length)) for name in names)
-        await writes(store, requests, all_there, lambda: len(took) < len(names), took)
+        await writes(store, requests, barrier, lambda: len(took) < len(names), took)
 
     await asyncio.gather(*map(share, range(clients)))
 
@@ -141,12 +141,12 @@ class Answers(list[float]):
 
 async def measure_catch_ups(store: Store, members: Members, runs: int, seconds: float) -> list[CatchUp]:
     """Add and remove a node `runs` times, measuring the baseline rate for `seconds` around each round."""
-    answers, goes_on, all_there = Answers(), True, asyncio.Barrier(CLIENTS + 1)
+    answers, running, barrier = Answers(), True, asyncio.Barrier(CLIENTS + 1)
     tasks = [
-        asyncio.create_task(writes(store, store.own_writes(number), all_there, lambda: goes_on, answers))
+        asyncio.create_task(writes(store, store.own_writes(number), barrier, lambda: running, answers))
         for number in range(CLIENTS)
     ]
-    await all_there.wait()
+    await barrier.wait()
 
     async def baseline() -> float:
         await asyncio.sleep(min(SETTLES_S, seconds))
@@ -154,26 +154,28 @@ async def measure_catch_ups(store: Store, members: Members, runs: int, seconds: 
         await asyncio.sleep(seconds)
         return answers.rate(began, time.perf_counter())
 
-    found, before = [], await baseline()
+    measurements, before = [], await baseline()
     for _ in range(runs):
         term = await asyncio.to_thread(members.term)
         began = time.perf_counter()
         await asyncio.to_thread(members.add)
         ended = time.perf_counter()
         await asyncio.sleep(min(SETTLES_S, seconds))
-        pause = max(later - one for one, later in pairwise(answers[bisect_left(answers, began) - 1 :]))
+        pause = max(
+            later - earlier for earlier, later in pairwise(answers[bisect_left(answers, began) - 1 :])
+        )
         elections = await asyncio.to_thread(members.term) - term
         await asyncio.to_thread(members.remove)
         after = await baseline()
         rate, before = (before + after) / 2, after
         starts = [began + tenth / 10 for tenth in range(max(1, int(10 * (ended - began - 1))))]
         slowest = min(answers.rate(start, start + 1) for start in starts)
-        found.append(
+        measurements.append(
             CatchUp(ended - began, answers.rate(began, ended) / rate, slowest / rate, pause, elections)
         )
-    goes_on = False
+    running = False
     await asyncio.gather(*tasks)
-    return found
+    return measurements
 
 
 @contextmanager
@@ -208,21 +210,21 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
             shutil.rmtree(folder, ignore_errors=True)
             with cluster(folder) as (store, members):
                 asyncio.run(fill(store, keys, length))
-                found = asyncio.run(measure_catch_ups(store, members, runs, 0.5 if quick else 6.0))
-            lines.append(_row(f"{keys:,} values of {length // 1000} kB", store.name, found))
+                result = asyncio.run(measure_catch_ups(store, members, runs, 0.5 if quick else 6.0))
+            lines.append(_row(f"{keys:,} values of {length // 1000} kB", store.name, result))
     shutil.rmtree(folder)
     return lines
 
 
-def _row(data: str, name: str, found: Sequence[CatchUp]) -> str:
-    shares = [one.share for one in found]
+def _row(data: str, name: str, measurements: Sequence[CatchUp]) -> str:
+    shares = [measurement.share for measurement in measurements]
     cells = [
         *(data, name),
-        f"{median(one.seconds for one in found):.1f}",
+        f"{median(measurement.seconds for measurement in measurements):.1f}",
         f"{median(shares):.2f}",
         f"{min(shares):.2f} to {max(shares):.2f}" if len(shares) > 1 else "-",
-        f"{median(one.share_in_slowest_second for one in found):.2f}",
-        f"{max(one.longest_pause_s for one in found):.2f}",
-        str(sum(one.elections for one in found)),
+        f"{median(measurement.share_in_slowest_second for measurement in measurements):.2f}",
+        f"{max(measurement.longest_pause_s for measurement in measurements):.2f}",
+        str(sum(measurement.elections for measurement in measurements)),
     ]
     return row(cells)

@@ -25,17 +25,17 @@ def commands(*, quick: bool) -> list[Command]:
 
 def section(*, runs: int, quick: bool) -> list[str]:
     """The table."""
-    found: dict[Command, list[Process]] = {command: [] for command in commands(quick=quick)}
+    processes: dict[Command, list[Process]] = {command: [] for command in commands(quick=quick)}
     for _ in range(runs):
-        for command, past in found.items():
+        for command, past in processes.items():
             past.append(command.run())
     rows = [
         [
             f"`quorate {command.arguments}`",
             str(command.exit_code),
-            f"{median(done.wall_s for done in past):.1f}",
-            f"{median(done.cpu_s for done in past):.1f}",
+            f"{median(process.wall_s for process in past):.1f}",
+            f"{median(process.cpu_s for process in past):.1f}",
         ]
-        for command, past in found.items()
+        for command, past in processes.items()
     ]
     return [*head(["command", "exit code", "command, s", "CPU, s"]), *map(row, rows)]

@@ -26,6 +26,6 @@ def section(*, runs: int, quick: bool) -> list[str]:
         compileall.compile_dir(ROOT / package, quiet=2)
     for command in [Command("check two-phase-commit", 0)] if quick else COMMANDS:
         print(name := f"quorate {command.arguments}", file=sys.stderr, flush=True)
-        times = [(done.wall_s, done.cpu_s) for done in (command.run() for _ in range(runs))]
+        times = [(process.wall_s, process.cpu_s) for process in (command.run() for _ in range(runs))]
         lines.append(row([f"`{name}`", *(f"{median(column):.1f}" for column in zip(*times, strict=True))]))
     return lines

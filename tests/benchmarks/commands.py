@@ -26,7 +26,7 @@ class Command:
         """
         command = [sys.executable, "-P", root / "checker" / "installation" / "launcher.py", "checker"]
         with tempfile.TemporaryDirectory() as cache:
-            done = measured(
+            result = measured(
                 [*command, *self.arguments.split()],
                 cwd=ROOT / "tests" / "tools" / "diff",
                 # The workers of an earlier version would import the installed one.
@@ -34,6 +34,8 @@ class Command:
                 limit_s=limit_s,
             )
         expected = (0, 1, 3) if self.exit_code is None else (self.exit_code,)
-        if done.exit_code not in expected and not (limit_s and done.wall_s >= limit_s):
-            raise WrongResult(f"quorate {self.arguments}: exit {done.exit_code}\n{done.output}{done.errors}")
-        return done
+        if result.exit_code not in expected and not (limit_s and result.wall_s >= limit_s):
+            raise WrongResult(
+                f"quorate {self.arguments}: exit {result.exit_code}\n{result.output}{result.errors}"
+            )
+        return result

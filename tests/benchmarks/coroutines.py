@@ -23,14 +23,16 @@ def section(*, runs: int, quick: bool) -> list[str]:
     """The table."""
     lines = head(["check", "distinct", "search, s", "command, s", "CPU, s"])
     for arguments, states in (QUICK if quick else FULL).items():
-        done = [Command(f"check ../../benchmarks/{arguments} --format json", 0).run() for _ in range(runs)]
-        results = [json.loads(each.output) for each in done]
-        if any((each["engine"], each["states"]["distinct"]) != ("tables", states) for each in results):
+        processes = [
+            Command(f"check ../../benchmarks/{arguments} --format json", 0).run() for _ in range(runs)
+        ]
+        results = [json.loads(process.output) for process in processes]
+        if any((result["engine"], result["states"]["distinct"]) != ("tables", states) for result in results):
             raise WrongResult(f"{arguments}: {results[0]['states']} on the engine {results[0]['engine']}")
         times = (
-            [each["seconds"] for each in results],
-            [each.wall_s for each in done],
-            [each.cpu_s for each in done],
+            [result["seconds"] for result in results],
+            [process.wall_s for process in processes],
+            [process.cpu_s for process in processes],
         )
-        lines.append(row([f"`{arguments}`", f"{states:,}", *(f"{median(each):.1f}" for each in times)]))
+        lines.append(row([f"`{arguments}`", f"{states:,}", *(f"{median(seconds):.1f}" for seconds in times)]))
     return lines

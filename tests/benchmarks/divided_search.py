@@ -57,19 +57,19 @@ def main() -> None:
     parser.add_argument("--memory", type=float)
     parser.add_argument("--ray-workers", type=int)
     parser.add_argument("--ray", action="store_true")
-    given = parser.parse_args()
-    if given.ray_workers and not given.ray:
-        cast(Any, ray_pool).plan_pool = lambda *_: PoolPlan(given.ray_workers, lambda job, _: LocalPool(job))
+    args = parser.parse_args()
+    if args.ray_workers and not args.ray:
+        cast(Any, ray_pool).plan_pool = lambda *_: PoolPlan(args.ray_workers, lambda job, _: LocalPool(job))
     checkpoints = time_checkpoints()
     result = check(
-        Raft(commands=2, crashes=given.size) if given.raft else TwoPhaseCommit(rms=given.size),
-        properties=RAFT_SAFETY if given.raft else TWO_PHASE_SAFETY,
+        Raft(commands=2, crashes=args.size) if args.raft else TwoPhaseCommit(rms=args.size),
+        properties=RAFT_SAFETY if args.raft else TWO_PHASE_SAFETY,
         engine="native",
         symmetry=False,
-        workers=given.workers,
-        memory_gib=given.memory,
-        disk=given.disk,
-        ray=RayOptions("local", given.ray_workers) if given.ray_workers else None,
+        workers=args.workers,
+        memory_gib=args.memory,
+        disk=args.disk,
+        ray=RayOptions("local", args.ray_workers) if args.ray_workers else None,
     )
     if result.stopped or result.states is None:
         raise SystemExit(f"the search did not finish: {result.stopped}")

@@ -46,9 +46,9 @@ def two_phase_edges(rms: int) -> int:
 def two_phase_orbits(rms: int) -> Counts:
     """The same with symmetry: each orbit once, and the transitions of one representative of each."""
     distinct, generated = 0, 1
-    for working, _aborted, promised, heard in ways(rms, 4):
+    for working, _aborted, promised, recorded in ways(rms, 4):
         distinct += 1
-        generated += 1 + (heard == rms) + 2 * working + promised + heard
+        generated += 1 + (recorded == rms) + 2 * working + promised + recorded
     for working in range(rms + 1):
         orbits = comb(rms - working + 4, 4)  # the others are in five further conditions
         distinct += orbits

@@ -42,7 +42,7 @@ class Judging:
         """Make the history, and judge it."""
         file = cache / "history.jsonl"
         file.write_text(lines(self.load, seed), encoding="utf-8")
-        done = measured(
+        completed = measured(
             [
                 sys.executable,
                 "-m",
@@ -57,32 +57,32 @@ class Judging:
             ],
             cwd=ROOT,
         )
-        result = json.loads(done.output or "{}")
+        result = json.loads(completed.output or "{}")
         if result.get("verdict") != self.verdict:
             raise WrongResult(
-                f"{self.load}, {self.model}: {result.get('verdict')}, not {self.verdict}\n{done.errors}"
+                f"{self.load}, {self.model}: {result.get('verdict')}, not {self.verdict}\n{completed.errors}"
             )
-        return HistoryRun(result["seconds"], done.wall_s, done.cpu_s, done.peak_bytes)
+        return HistoryRun(result["seconds"], completed.wall_s, completed.cpu_s, completed.peak_bytes)
 
 
 def cases(*, quick: bool) -> list[Judging]:
     """Right histories, some with lost answers, and some with a stale read of each key near their end."""
     size = 500 if quick else 10_000
-    found = [
+    cases = [
         Judging(Load(size), "linearizable", "holds"),
         Judging(Load(size, lost=0.05), "linearizable", "holds"),
         Judging(Load(size, stale=True), "linearizable", "violated"),
         Judging(Load(size, stale=True), "sequential", "violated"),
     ]
     if not quick:
-        found += [
+        cases += [
             Judging(Load(size, clients=30, keys=1), "linearizable", "holds"),
             Judging(Load(100_000), "linearizable", "holds"),
         ]
-    return found
+    return cases
 
 
-def judged(found: Sequence[tuple[Judging, Sequence[HistoryRun]]]) -> list[str]:
+def format_results(results: Sequence[tuple[Judging, Sequence[HistoryRun]]]) -> list[str]:
     """The table: medians over rounds, and the largest peak."""
     names = [
         "operations",
@@ -95,12 +95,12 @@ def judged(found: Sequence[tuple[Judging, Sequence[HistoryRun]]]) -> list[str]:
         "command, s",
         "CPU, s",
     ]
-    made = head([*names, "peak, MB"])
-    for case, runs in found:
+    header = head([*names, "peak, MB"])
+    for case, runs in results:
         load = case.load
         figures = [median(run.judged_s for run in runs), median(run.wall_s for run in runs)]
         figures.append(median(run.cpu_s for run in runs))
-        made.append(
+        header.append(
             row(
                 [
                     f"{load.operations:,}",
@@ -114,4 +114,4 @@ def judged(found: Sequence[tuple[Judging, Sequence[HistoryRun]]]) -> list[str]:
                 ]
             )
         )
-    return made
+    return header

@@ -12,7 +12,7 @@ from statistics import median
 from attrs import frozen
 
 from tests.benchmarks.expected import Counts, two_phase
-from tests.benchmarks.measure import Run, WrongResult, measured, run_that_told, told, warm_memory
+from tests.benchmarks.measure import Run, WrongResult, measured, parse_output, run_that_told, warm_memory
 from tests.benchmarks.table import NOTHING, head, row
 from tests.own_network import ALONE, namespaces
 
@@ -39,17 +39,17 @@ class Way:
         size, counts = (RAFT_CRASHES, RAFT_COUNTS) if "--raft" in self.options else (rms, two_phase(rms))
         command = [sys.executable, str(SCRIPT), str(size), str(self.workers), *self.options]
         command = [*(ALONE if "--ray" in self.options else ()), *command]
-        done = measured(command, cwd=cache, env={"QUORATE_CACHE": str(cache / "compiled")})
-        run = run_that_told(done)
+        result = measured(command, cwd=cache, env={"QUORATE_CACHE": str(cache / "compiled")})
+        run = run_that_told(result)
         if run.counts != counts:
             raise WrongResult(f"{self.name}: {run.counts}, where {counts} is right")
-        return run, float(told(done)["saving"])
+        return run, float(parse_output(result)["saving"])
 
 
 def ways(*, with_ray: bool) -> list[Way]:
     """Each way comes after the way that it is compared with."""
     disk, one_actor = ("--disk", "states"), "one Ray actor"
-    found = [
+    setups = [
         Way("in memory", 2),
         Way("`--disk`, all states fit", 2, disk, "in memory"),
         Way("`--disk`, a tenth of the memory", 2, (*disk, "--memory", str(TENTH_GIB)), "in memory"),
@@ -62,7 +62,7 @@ def ways(*, with_ray: bool) -> list[Way]:
         Way(f"Raft, {one_actor}", 1, ("--raft", "--ray-workers", "1", "--ray")),
         Way("Raft, two Ray actors", 1, ("--raft", "--ray-workers", "2", "--ray"), f"Raft, {one_actor}"),
     ]
-    return found + on_ray * with_ray
+    return setups + on_ray * with_ray
 
 
 def why_no_ray() -> str | None:
@@ -77,13 +77,15 @@ def why_no_ray() -> str | None:
 def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     """The table.  Ray takes long to start, so the quick one goes without it."""
     rms, reason = (6, "--quick leaves Ray out") if quick else (10, why_no_ray())
-    found: dict[Way, list[tuple[Run, float]]] = {way: [] for way in ways(with_ray=reason is None)}
+    measurements: dict[Way, list[tuple[Run, float]]] = {
+        candidate: [] for candidate in ways(with_ray=reason is None)
+    }
     for _ in range(runs):
-        for way, past in found.items():
+        for setup, past in measurements.items():
             if not quick:
                 warm_memory()
-            past.append(way.run(rms, cache))
-    by_name = {way.name: [run for run, _ in past] for way, past in found.items()}
+            past.append(setup.run(rms, cache))
+    by_name = {candidate.name: [run for run, _ in past] for candidate, past in measurements.items()}
     columns = ["search", "threads each", "seconds", "command, s", "compared with", "ratio of seconds"]
     return [
         f"Two-phase commit with {rms} participants, {two_phase(rms).distinct:,} states"
@@ -95,22 +97,25 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
         + ":",
         "",
         *head([*columns, "checkpoints", "peak, MB"]),
-        *(_row(way, past, by_name.get(way.beside or "")) for way, past in found.items()),
+        *(
+            _row(candidate, past, by_name.get(candidate.beside or ""))
+            for candidate, past in measurements.items()
+        ),
         *(["", f"Not measured: {reason}."] if reason else []),
     ]
 
 
-def _row(way: Way, past: Sequence[tuple[Run, float]], beside: Sequence[Run] | None) -> str:
+def _row(setup: Way, past: Sequence[tuple[Run, float]], beside: Sequence[Run] | None) -> str:
     runs = [run for run, _ in past]
-    ratio = beside and median(one.seconds / other.seconds for one, other in zip(runs, beside, strict=True))
+    ratio = beside and median(run.seconds / other.seconds for run, other in zip(runs, beside, strict=True))
     saving = median(seconds / run.seconds for run, seconds in past)
     return row([
-        way.name,
-        str(way.workers),
+        setup.name,
+        str(setup.workers),
         f"{median(run.seconds for run in runs):.1f}",
         f"{median(run.wall_s for run in runs):.1f}",
-        way.beside or NOTHING,
+        setup.beside or NOTHING,
         f"{ratio:.2f}" if ratio else NOTHING,
-        f"{saving:.1%}" if "--disk" in way.options else NOTHING,
-        NOTHING if "--ray" in way.options else f"{max(run.peak_bytes for run in runs) / 1e6:,.0f}",
+        f"{saving:.1%}" if "--disk" in setup.options else NOTHING,
+        NOTHING if "--ray" in setup.options else f"{max(run.peak_bytes for run in runs) / 1e6:,.0f}",
     ])  # fmt: skip

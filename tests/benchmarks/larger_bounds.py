@@ -73,8 +73,8 @@ def default_plan(case: Case, seeds: int) -> str:
     trace = result.violated[0].trace
     assert trace is not None
     attempt = result.larger_bounds[-1]
-    way = "simulation" if attempt.sample else "walk" if attempt.states is None else "search"
-    return f"{way}, {len(trace.steps) - 1} steps"
+    method = "simulation" if attempt.sample else "walk" if attempt.states is None else "search"
+    return f"{method}, {len(trace.steps) - 1} steps"
 
 
 STRATEGIES = {

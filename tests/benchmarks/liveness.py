@@ -34,9 +34,9 @@ Pairs = Sequence[tuple[Checked, Checked]]
 
 def termination(spec: str, rms: int, workers: int) -> Checked:
     """The temporal property of two-phase commit."""
-    found = Checked(spec, f"rms={rms}", ("termination",), two_phase(rms), workers)
-    found.edges = two_phase_edges(rms)
-    return found
+    case = Checked(spec, f"rms={rms}", ("termination",), two_phase(rms), workers)
+    case.edges = two_phase_edges(rms)
+    return case
 
 
 def against_safety(*, quick: bool) -> Pairs:
@@ -54,21 +54,21 @@ def against_safety(*, quick: bool) -> Pairs:
 
 def against_spin(*, quick: bool) -> list[LivenessPeer]:
     """Ours and SPIN's, of the same formula: where it holds, and where it is violated."""
-    found: list[LivenessPeer] = []
+    peers: list[LivenessPeer] = []
     for fairness, spec in SPECS.items():
         rms = 4 if quick else 8
         for workers in (1, 2):
             ours = termination(spec, rms, workers)
             ours.violated, ours.asked = fairness != "as declared", fairness
-            found.append(ours)
-        found.append(NestedSpin(rms, fairness, two_phase(rms).distinct))
-    return found
+            peers.append(ours)
+        peers.append(NestedSpin(rms, fairness, two_phase(rms).distinct))
+    return peers
 
 
 def refinements(*, quick: bool) -> Pairs:
     """The safety search of a model, and the same with its refinement; at last with all that a check has by default."""
     rms, ballot = (4, 1) if quick else (8, 2)
-    most = rms + 1
+    limit = rms + 1
     counts = PAXOS_TWO_BALLOTS if quick else PAXOS_THREE_BALLOTS
     paxos = f"acceptors=3 values=2 max_ballot={ballot}"
     commit = (*TWO_PHASE_SAFETY, "as_transaction_commit")
@@ -82,8 +82,8 @@ def refinements(*, quick: bool) -> Pairs:
             Checked(TWO_PHASE, f"rms={rms}", commit, two_phase(rms), 1),
         ),
         (
-            Checked(TWO_PHASE, f"rms={most}", TWO_PHASE_SAFETY, two_phase(most), 1),
-            Checked(TWO_PHASE, f"rms={most}", (*commit, "termination"), two_phase(most), 1),
+            Checked(TWO_PHASE, f"rms={limit}", TWO_PHASE_SAFETY, two_phase(limit), 1),
+            Checked(TWO_PHASE, f"rms={limit}", (*commit, "termination"), two_phase(limit), 1),
         ),
     ]
 
@@ -96,10 +96,10 @@ def middle(runs: Runs, figure: Callable[[LivenessRun], float]) -> float:
     return median(figure(run) for run in runs)
 
 
-def times(more: Runs, less: Runs) -> str:
+def times(extra_runs: Runs, less: Runs) -> str:
     """How many times as long one takes as the other."""
     ratio = median(
-        mine.answer_s / max(theirs.answer_s, 1e-6) for mine, theirs in zip(more, less, strict=True)
+        mine.answer_s / max(theirs.answer_s, 1e-6) for mine, theirs in zip(extra_runs, less, strict=True)
     )
     return f"{ratio:.2f}"
 
@@ -109,7 +109,7 @@ def peak(runs: Runs) -> str:
     return f"{max(run.peak_bytes for run in runs) / 1e6:,.0f}"
 
 
-def phases(found: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
+def phases(results: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
     """What liveness costs over safety, by phases."""
     lines = head(
         [
@@ -127,7 +127,7 @@ def phases(found: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
             "peak, MB",
         ]
     )
-    for case, safety, live in found:
+    for case, safety, live in results:
         seconds = [
             middle(safety, lambda run: run.answer_s),
             *(
@@ -156,7 +156,7 @@ def phases(found: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
     return lines
 
 
-def comparison(found: Found) -> list[str]:
+def comparison(results: Found) -> list[str]:
     """Everybody on one formula; the first of each fairness is ours with one worker."""
     lines = head(
         [
@@ -171,7 +171,7 @@ def comparison(found: Found) -> list[str]:
         ]
     )
     ours: dict[str, Runs] = {}
-    for peer, runs in found:
+    for peer, runs in results:
         base = ours.setdefault(peer.asked, runs)
         answer, ratio = f"{middle(runs, lambda run: run.answer_s):.2f}", times(runs, base)
         cells = [peer.name, str(peer.workers), peer.model, peer.asked, answer]
@@ -179,10 +179,10 @@ def comparison(found: Found) -> list[str]:
     return lines
 
 
-def mapped(found: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
+def format_property_costs(results: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
     """What further properties cost over the search without them."""
     lines = head(["model", "further properties", "states", "without, s", "with, s", "ratio", "peak, MB"])
-    for case, without, with_ in found:
+    for case, without, with_ in results:
         seconds = [f"{middle(runs, lambda run: run.answer_s):.2f}" for runs in (without, with_)]
         size = f"{with_[0].distinct:,}"
         further = [name for name in case.properties if name not in (*TWO_PHASE_SAFETY, *PAXOS_SAFETY)]

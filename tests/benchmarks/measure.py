@@ -163,15 +163,15 @@ def measured(
         )
 
 
-def built(command: Sequence[str | Path], *, cwd: Path, env: Mapping[str, str] | None = None) -> None:
+def run_build_step(command: Sequence[str | Path], *, cwd: Path, env: Mapping[str, str] | None = None) -> None:
     """Run a step of a build; Unavailable, with the tool's last words, if it fails."""
-    done = measured(command, cwd=cwd, env=env)
-    if done.exit_code != 0:
-        words = (done.errors.strip() or done.output.strip() or "no message").splitlines()[-1]
+    result = measured(command, cwd=cwd, env=env)
+    if result.exit_code != 0:
+        words = (result.errors.strip() or result.output.strip() or "no message").splitlines()[-1]
         raise Unavailable(f"`{Path(command[0]).name}` failed: {words.strip()}")
 
 
-def told(process: Process) -> dict[str, str]:
+def parse_output(process: Process) -> dict[str, str]:
     """What a program of ours says in its one line of `name=value` words."""
     if process.exit_code != 0:
         raise WrongResult(f"exit {process.exit_code}: {process.output}{process.errors}".strip())
@@ -180,7 +180,7 @@ def told(process: Process) -> dict[str, str]:
 
 def run_that_told(process: Process) -> Run:
     """The run of a program of ours."""
-    words = told(process)
+    words = parse_output(process)
     return Run(
         Counts(int(words["distinct"]), int(words["generated"])),
         float(words["seconds"]),

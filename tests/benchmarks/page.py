@@ -53,10 +53,10 @@ def commit() -> str:
     """The commit of this checkout, and whether files differed from it before the first table was written."""
     command = ["git", "describe", "--always", "--exclude=*", "--dirty= with changes"]
     try:
-        done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+        result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     except OSError:
         return "unknown"
-    return done.stdout.strip() or "unknown"
+    return result.stdout.strip() or "unknown"
 
 
 def processor() -> str:

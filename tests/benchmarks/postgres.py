@@ -15,15 +15,20 @@ def section(*, runs: int, quick: bool) -> list[str]:
     lines = head(["clients", "distinct", "command, s", "CPU, s", "largest process, MB"])
     for clients in (2,) if quick else (2, 3):
         command = Command(f"check ../../benchmarks/row_lock.py -c clients={clients} --format json", 0)
-        done = [command.run() for _ in range(runs)]
-        results = [json.loads(each.output) for each in done]
-        if any(each["bounds_reached"] or each["states"] != results[0]["states"] for each in results):
-            raise WrongResult(f"{clients} clients: {[each['states'] for each in results]}")
-        times = [each.wall_s for each in done], [each.cpu_s for each in done]
-        states, peak = results[0]["states"]["distinct"], max(each.peak_bytes for each in done)
+        processes = [command.run() for _ in range(runs)]
+        results = [json.loads(process.output) for process in processes]
+        if any(result["bounds_reached"] or result["states"] != results[0]["states"] for result in results):
+            raise WrongResult(f"{clients} clients: {[result['states'] for result in results]}")
+        times = [process.wall_s for process in processes], [process.cpu_s for process in processes]
+        states, peak = results[0]["states"]["distinct"], max(process.peak_bytes for process in processes)
         lines.append(
             row(
-                [str(clients), f"{states:,}", *(f"{median(each):.1f}" for each in times), f"{peak / 1e6:.0f}"]
+                [
+                    str(clients),
+                    f"{states:,}",
+                    *(f"{median(duration):.1f}" for duration in times),
+                    f"{peak / 1e6:.0f}",
+                ]
             )
         )
     return lines

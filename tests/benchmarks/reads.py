@@ -28,8 +28,8 @@ def processor_s(process: int) -> float:
 
 def main(seconds: float) -> None:
     """Measure three times."""
-    with TemporaryDirectory() as place, ours(Path(place) / "cluster", tls=True) as store:
-        folder = Path(place) / "cluster"
+    with TemporaryDirectory() as directory, ours(Path(directory) / "cluster", tls=True) as store:
+        folder = Path(directory) / "cluster"
         asyncio.run(load(store, CLIENTS, 1))  # writes the keys
         headers = f"Host: a\r\nAuthorization: Bearer {(folder / TOKEN).read_text().strip()}\r\n"
 

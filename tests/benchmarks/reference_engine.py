@@ -59,7 +59,7 @@ def successors(s: State, rms: list[RM]) -> Iterator[State]:
             yield evolve(s, phase=s.phase.set(rm, Phase.ABORTED))
 
 
-def by_hand(size: int) -> tuple[int, float]:
+def measure_handwritten(size: int) -> tuple[int, float]:
     """Distinct states, and generated states a second, of the hand-written search."""
     rms = [RM(number) for number in range(1, size + 1)]
     start = State(Map.fill(rms, Phase.WORKING), None, frozenset(), frozenset())
@@ -74,12 +74,12 @@ def by_hand(size: int) -> tuple[int, float]:
     return len(seen), generated / (time.perf_counter() - began)
 
 
-def by_checker(model: Model[Any]) -> tuple[int, float]:
+def measure_checker(model: Model[Any]) -> tuple[int, float]:
     """Distinct states, and generated states a second, of the reference engine without symmetry.
 
     Refinements and temporal properties are left out: they cost several searches.
     """
-    properties = [*(one.name for one in declare(model).properties), "deadlock_freedom"]
+    properties = [*(prop.name for prop in declare(model).properties), "deadlock_freedom"]
     began = time.perf_counter()
     result = check(model, properties=properties, engine="python", symmetry=False)
     return result.states.distinct, result.states.generated / (time.perf_counter() - began)
@@ -91,9 +91,9 @@ def section(runs: int, *, quick: bool) -> list[str]:
     rms = 3 if quick else 6
     rates, ratios, states = [], [], 0
     for _ in range(runs):
-        states, rate = by_checker(TwoPhaseCommit(rms=rms))
+        states, rate = measure_checker(TwoPhaseCommit(rms=rms))
         rates.append(rate)
-        states_by_hand, rate_by_hand = by_hand(rms)
+        states_by_hand, rate_by_hand = measure_handwritten(rms)
         assert states == states_by_hand, "the two searched different models"
         ratios.append(rate / rate_by_hand)
     lines.append(
@@ -107,8 +107,10 @@ def section(runs: int, *, quick: bool) -> list[str]:
         (f"raft, nodes={small.nodes} max_term=1 max_log=1 crashes=0", small),
     ]
     for name, model in models:
-        found = [by_checker(model) for _ in range(runs)]
-        lines.append(row([name, f"{found[0][0]:,}", f"{median(rate for _, rate in found):,.0f}", NOTHING]))
+        results = [measure_checker(model) for _ in range(runs)]
+        lines.append(
+            row([name, f"{results[0][0]:,}", f"{median(rate for _, rate in results):,.0f}", NOTHING])
+        )
     return lines
 
 

@@ -111,15 +111,15 @@ def arguments() -> argparse.Namespace:
     )
     home = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
     parser.add_argument("--cache", type=Path, default=home / "quorate-benchmarks", metavar="FOLDER")
-    given = parser.parse_args()
-    if given.runs < 1:
+    args = parser.parse_args()
+    if args.runs < 1:
         parser.error("--runs must be at least 1")
-    if given.page and (given.quick or given.without or given.engine != "native"):
+    if args.page and (args.quick or args.without or args.engine != "native"):
         parser.error("--page needs the full tables: leave out --quick, --without and --engine")
-    names = sorted({peer.name for peer in cases.comparison(quick=given.quick)})
-    if unknown := sorted(set(given.without) - set(names)):
+    names = sorted({peer.name for peer in cases.comparison(quick=args.quick)})
+    if unknown := sorted(set(args.without) - set(names)):
         parser.error(f"there is no peer {unknown[0]!r}; there are {', '.join(names)}")
-    return given
+    return args
 
 
 def progress(words: str) -> None:
@@ -143,32 +143,32 @@ def available(peers: Sequence[Peer], cache: Path) -> tuple[list[Peer], Reasons]:
 
 def rounds(peers: Sequence[Peer], runs: int, *, quick: bool) -> Found:
     """Everybody once, then everybody again."""
-    found: Found = [(peer, []) for peer in peers]
+    results: Found = [(peer, []) for peer in peers]
     for number in range(1, runs + 1):
-        for peer, past in found:
+        for peer, past in results:
             progress(f"round {number}: {peer.name}, {peer.workers} worker(s), {peer.model}")
             if not quick:
                 warm_memory()
             past.append(checked_run(peer))
             progress(f"    {past[-1].per_second:,.0f} generated per second, {past[-1].seconds:.2f} s")
-    return found
+    return results
 
 
-def compared(runs: int, cache: Path, *, quick: bool, without: Sequence[str]) -> list[str]:
+def measure_comparison(runs: int, cache: Path, *, quick: bool, without: Sequence[str]) -> list[str]:
     """The table of everybody on two-phase commit."""
     peers = [peer for peer in cases.comparison(quick=quick) if peer.name not in without]
     ready, reasons = available(peers, cache)
-    found = rounds(ready, runs, quick=quick)
-    ceiling = next((past for peer, past in found if isinstance(peer, Ceiling)), None)
-    ours = (past for peer, past in found if isinstance(peer, Quorate) and peer.engine == "native")
-    return [*table.comparison(found, ceiling, next(ours, None)), "", *table.missing(reasons)]
+    results = rounds(ready, runs, quick=quick)
+    ceiling = next((past for peer, past in results if isinstance(peer, Ceiling)), None)
+    ours = (past for peer, past in results if isinstance(peer, Quorate) and peer.engine == "native")
+    return [*table.comparison(results, ceiling, next(ours, None)), "", *table.format_unavailable(reasons)]
 
 
-def modelled(engine: Engine, runs: int, cache: Path, *, quick: bool) -> list[str]:
+def measure_models(engine: Engine, runs: int, cache: Path, *, quick: bool) -> list[str]:
     """The tables of our engine on the library's models, and of its starts."""
     ready, reasons = available(cases.models(engine, quick=quick), cache)
     if not ready:
-        return table.missing(reasons[:1])
+        return table.format_unavailable(reasons[:1])
     searches = table.models(rounds(ready, runs, quick=quick))
     starters, _ = available(cases.starts(engine), cache)
     times = [
@@ -176,85 +176,90 @@ def modelled(engine: Engine, runs: int, cache: Path, *, quick: bool) -> list[str
         for peer in starters
         if isinstance(peer, Quorate)
     ]
-    return [*searches, "", *table.missing(reasons), "", *table.starts(times)]
+    return [*searches, "", *table.format_unavailable(reasons), "", *table.starts(times)]
 
 
-def proved(runs: int, cache: Path, *, quick: bool) -> list[str]:
+def measure_proofs(runs: int, cache: Path, *, quick: bool) -> list[str]:
     """The table of proofs: everything once with one seed, then everything with the next."""
-    found: list[tuple[Proving, list[ProofRun]]] = [(case, []) for case in cases.proofs(quick=quick)]
+    results: list[tuple[Proving, list[ProofRun]]] = [(case, []) for case in cases.proofs(quick=quick)]
     for seed in range(runs):
-        for case, past in found:
+        for case, past in results:
             progress(f"round {seed + 1}: {case.model}, {case.method}")
             past.append(case.run(seed, cache))
             progress(
                 f"    {past[-1].outcome}, {past[-1].wall_s:.1f} s, of which the processor had {past[-1].cpu_s:.1f} s"
             )
-    return table.proofs(found)
+    return table.proofs(results)
 
 
 def run_live(
     peers: Sequence[LivenessPeer], runs: int, cache: Path, *, quick: bool
 ) -> list[list[LivenessRun]]:
     """Everybody's runs: all once, then all again."""
-    found: list[list[LivenessRun]] = [[] for _ in peers]
+    results: list[list[LivenessRun]] = [[] for _ in peers]
     for peer in peers:
         progress(f"build {peer.name}: {peer.model}")
         peer.build(cache)
     for number in range(1, runs + 1):
-        for peer, past in zip(peers, found, strict=True):
+        for peer, past in zip(peers, results, strict=True):
             progress(f"round {number}: {peer.name}, {peer.workers} worker(s), {peer.model}")
             if not quick:
                 warm_memory()
             past.append(peer.run())
             progress(f"    {past[-1].answer_s:.2f} s")
-    return found
+    return results
 
 
-def paired(pairs: liveness.Pairs, runs: int, cache: Path, *, quick: bool) -> list[Any]:
+def measure_pairs(pairs: liveness.Pairs, runs: int, cache: Path, *, quick: bool) -> list[Any]:
     """The runs of pairs, each with its second case."""
-    found = run_live([case for pair in pairs for case in pair], runs, cache, quick=quick)
-    return [(pair[1], found[2 * at], found[2 * at + 1]) for at, pair in enumerate(pairs)]
+    results = run_live([case for pair in pairs for case in pair], runs, cache, quick=quick)
+    return [(pair[1], results[2 * at], results[2 * at + 1]) for at, pair in enumerate(pairs)]
 
 
-def lived(runs: int, cache: Path, *, quick: bool, without: Sequence[str]) -> Iterator[str]:
+def measure_liveness(runs: int, cache: Path, *, quick: bool, without: Sequence[str]) -> Iterator[str]:
     """The tables of temporal properties, against SPIN, and of refinements."""
-    yield from liveness.phases(paired(liveness.against_safety(quick=quick), runs, cache, quick=quick))
-    asked = [peer for peer in liveness.against_spin(quick=quick) if peer.name not in without]
+    yield from liveness.phases(measure_pairs(liveness.against_safety(quick=quick), runs, cache, quick=quick))
+    selected = [peer for peer in liveness.against_spin(quick=quick) if peer.name not in without]
     ready, reasons = [], []
-    for peer in asked:
+    for peer in selected:
         try:
             peer.build(cache)
             ready.append(peer)
         except Unavailable as reason:
             reasons.append(f"Not measured: {peer.name}, {peer.asked}: {reason}")
-    found = run_live(ready, runs, cache, quick=quick)
-    yield from ["", *liveness.comparison(list(zip(ready, found, strict=True))), "", *reasons]
-    yield from ["", *liveness.mapped(paired(liveness.refinements(quick=quick), runs, cache, quick=quick))]
+    results = run_live(ready, runs, cache, quick=quick)
+    yield from ["", *liveness.comparison(list(zip(ready, results, strict=True))), "", *reasons]
+    yield from [
+        "",
+        *liveness.format_property_costs(
+            measure_pairs(liveness.refinements(quick=quick), runs, cache, quick=quick)
+        ),
+    ]
 
 
-def recorded(runs: int, cache: Path, *, quick: bool) -> list[str]:
+def measure_histories(runs: int, cache: Path, *, quick: bool) -> list[str]:
     """The table of histories: each round has another seed."""
-    found: list[tuple[histories.Judging, list[histories.HistoryRun]]] = [
+    results: list[tuple[histories.Judging, list[histories.HistoryRun]]] = [
         (case, []) for case in histories.cases(quick=quick)
     ]
     for seed in range(runs):
-        for case, past in found:
+        for case, past in results:
             progress(f"round {seed + 1}: {case.load}, {case.model}")
             past.append(case.run(seed, cache))
             progress(f"    {past[-1].judged_s:.1f} s")
-    return histories.judged(found)
+    return histories.format_results(results)
 
 
-def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
+def tables(section: str, args: argparse.Namespace) -> Iterator[str]:
     """The lines of a section."""
-    runs, cache, quick = given.runs, given.cache, given.quick
+    runs, cache, quick = args.runs, args.cache, args.quick
     yield from [page.conditions(section, runs, quick=quick), ""]
     match section:
         case "searches":
             yield from ["Two-phase commit, without symmetry:", ""]
-            yield from compared(runs, cache, quick=quick, without=given.without)
-            yield from ["", f"Models of the library on the {given.engine} engine:", ""]
-            yield from modelled(given.engine, runs, cache, quick=quick)
+            yield from measure_comparison(runs, cache, quick=quick, without=args.without)
+            yield from ["", f"Models of the library on the {args.engine} engine:", ""]
+            yield from measure_models(args.engine, runs, cache, quick=quick)
         case "tlc":
             yield from against_tlc.section(runs=runs, quick=quick)
         case "large":
@@ -272,24 +277,26 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
         case "variants":
             yield from variants.section(runs=runs, quick=quick)
         case "slowdowns":
-            yield from slowdowns.section(given.against, runs=runs, quick=quick)
+            yield from slowdowns.section(args.against, runs=runs, quick=quick)
         case "proofs":
-            yield from proved(runs, cache, quick=quick)
+            yield from measure_proofs(runs, cache, quick=quick)
         case "any-size":
             yield from any_size.section(cache, runs=runs, quick=quick)
         case "inference":
             yield from inference.section(cache, runs=runs, quick=quick)
         case "liveness":
-            yield from lived(runs, cache, quick=quick, without=given.without)
+            yield from measure_liveness(runs, cache, quick=quick, without=args.without)
         case "processes":
             ready, reasons = available(processes.cases(quick=quick), cache)
-            yield from table.missing(reasons) or processes.comparison(rounds(ready, runs, quick=quick))
+            yield from table.format_unavailable(reasons) or processes.comparison(
+                rounds(ready, runs, quick=quick)
+            )
         case "postgres":
             yield from postgres.section(runs=runs, quick=quick)
         case "coroutines":
             yield from coroutines.section(runs=runs, quick=quick)
         case "histories":
-            yield from recorded(runs, cache, quick=quick)
+            yield from measure_histories(runs, cache, quick=quick)
         case "stores":
             yield from stores.section(cache, runs=runs, quick=quick)
         case "running-raft":
@@ -302,37 +309,37 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
 
 def main() -> int:
     """Measure, and print; the exit code."""
-    given = arguments()
-    given.cache.mkdir(parents=True, exist_ok=True)
-    found: dict[str, str] = {}
+    args = arguments()
+    args.cache.mkdir(parents=True, exist_ok=True)
+    sections: dict[str, str] = {}
     try:
-        if given.page is not None:  # a page without the places is refused before hours of measuring
-            page.with_tables(given.page.read_text(encoding="utf-8"), dict.fromkeys(wanted(given), ""))
-        for section in wanted(given):
-            lines = "\n".join(tables(section, given))
-            found[section] = re.sub(r"\n{3,}", "\n\n", lines).strip()
-            keep(found, given)
-            print(found[section], end="\n\n", flush=True)
+        if args.page is not None:  # a page without the places is refused before hours of measuring
+            page.with_tables(args.page.read_text(encoding="utf-8"), dict.fromkeys(select_sections(args), ""))
+        for section in select_sections(args):
+            lines = "\n".join(tables(section, args))
+            sections[section] = re.sub(r"\n{3,}", "\n\n", lines).strip()
+            keep(sections, args)
+            print(sections[section], end="\n\n", flush=True)
     except (WrongResult, page.NoPlace) as wrong:
         progress(f"error: {wrong}")
         return 1
     return 0
 
 
-def keep(found: Mapping[str, str], given: argparse.Namespace) -> None:
+def keep(sections: Mapping[str, str], args: argparse.Namespace) -> None:
     """Write the sections that are measured: a later one may fail, or be interrupted."""
-    if given.output is not None:
-        given.output.write_text("\n\n".join(found.values()) + "\n", encoding="utf-8")
-    if given.page is not None:
-        given.page.write_text(
-            page.with_tables(given.page.read_text(encoding="utf-8"), found), encoding="utf-8"
+    if args.output is not None:
+        args.output.write_text("\n\n".join(sections.values()) + "\n", encoding="utf-8")
+    if args.page is not None:
+        args.page.write_text(
+            page.with_tables(args.page.read_text(encoding="utf-8"), sections), encoding="utf-8"
         )
 
 
-def wanted(given: argparse.Namespace) -> list[str]:
+def select_sections(args: argparse.Namespace) -> list[str]:
     """The sections to measure, in the order of the page."""
-    default = page.list_sections(given.page.read_text(encoding="utf-8")) if given.page else []
-    return [section for section in SECTIONS if section in (given.section or default or SECTIONS)]
+    default = page.list_sections(args.page.read_text(encoding="utf-8")) if args.page else []
+    return [section for section in SECTIONS if section in (args.section or default or SECTIONS)]
 
 
 if __name__ == "__main__":

@@ -97,6 +97,6 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
                     asyncio.run(load(service, clients, 0.5 if quick else 4.0))
                 )
             lines += [
-                format_row([str(clients), name], each, results["etcd"]) for name, each in results.items()
+                format_row([str(clients), name], result, results["etcd"]) for name, result in results.items()
             ]
     return [*lines, "", *measure_growth(folder / "growth", (100,) if quick else (1_000, 100_000), runs)]

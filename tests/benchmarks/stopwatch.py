@@ -49,17 +49,17 @@ class Stopwatch:
     def running(self, run: Callable[..., Any]) -> Callable[..., Any]:
         """A search."""
 
-        def timed(*given: Any) -> Any:
+        def timed(*args: Any) -> Any:
             self.began = time.perf_counter()
-            return run(*given)
+            return run(*args)
 
         return timed
 
     def closing(self, close: Callable[..., Any]) -> Callable[..., Any]:
         """The end of a search, and of all that is made of its states."""
 
-        def timed(*given: Any) -> Any:
-            close(*given)
+        def timed(*args: Any) -> Any:
+            close(*args)
             self.ended = time.perf_counter()
 
         return timed
@@ -67,24 +67,24 @@ class Stopwatch:
     def making(self, make: Callable[..., Any]) -> Callable[..., Any]:
         """The making of a graph."""
 
-        def timed(*given: Any) -> Any:
+        def timed(*args: Any) -> Any:
             began = time.perf_counter()
             self.graph_began = self.graph_began or began
-            made = make(*given)
+            instance = make(*args)
             self.graph_s += time.perf_counter() - began
-            self.edges = given[0].edges
-            return made
+            self.edges = args[0].edges
+            return instance
 
         return timed
 
     def finding(self, find: Callable[..., Any]) -> Callable[..., Any]:
         """A search for a lasso."""
 
-        def timed(*given: Any) -> Any:
+        def timed(*args: Any) -> Any:
             began = time.perf_counter()
-            found = find(*given)
+            result = find(*args)
             self.lassos_s.append(time.perf_counter() - began)
-            return found
+            return result
 
         return timed
 
@@ -114,8 +114,8 @@ def main() -> None:
         **watch.words(),
         "distinct": result.states.distinct,
         "generated": result.states.generated,
-        "violated": ",".join(name for name, found in evidence.items() if found is Evidence.VIOLATED),
-        "open": ",".join(name for name, found in evidence.items() if found not in expected),
+        "violated": ",".join(name for name, outcome in evidence.items() if outcome is Evidence.VIOLATED),
+        "open": ",".join(name for name, outcome in evidence.items() if outcome not in expected),
     }
     print(*(f"{name}={value}" for name, value in words.items()))
 

@@ -64,16 +64,16 @@ class Store:
 async def writes(
     store: Store,
     requests: Iterator[bytes],
-    all_there: asyncio.Barrier,
-    goes_on: Callable[[], bool],
+    barrier: asyncio.Barrier,
+    is_running: Callable[[], bool],
     took: list[float],
 ) -> None:
     """A client sends one write after another, once all are connected, and notes how long each write took."""
     reader, writer = await asyncio.open_connection(
         LOCAL, store.port, ssl=store.tls, server_hostname=LOCAL if store.tls else None
     )
-    await all_there.wait()
-    while goes_on():
+    await barrier.wait()
+    while is_running():
         began = time.perf_counter()
         writer.write(next(requests))
         headers = (await reader.readuntil(b"\r\n\r\n")).lower()
@@ -87,14 +87,14 @@ async def writes(
 async def load(store: Store, clients: int, seconds: float) -> Served:
     """Let clients write, each one write at a time."""
     took: list[float] = []
-    end, all_there = math.inf, asyncio.Barrier(clients + 1)
+    end, barrier = math.inf, asyncio.Barrier(clients + 1)
     tasks = [
         asyncio.create_task(
-            writes(store, store.own_writes(number), all_there, lambda: time.perf_counter() < end, took)
+            writes(store, store.own_writes(number), barrier, lambda: time.perf_counter() < end, took)
         )
         for number in range(clients)
     ]
-    await all_there.wait()
+    await barrier.wait()
     end = time.perf_counter() + seconds
     await asyncio.gather(*tasks)
     took.sort()
@@ -137,7 +137,7 @@ def etcd(folder: Path, *, tls: bool) -> Iterator[Store]:
     ports = free_ports(6)
     scheme = "https" if tls else "http"
     make(folder, NODES, "store")  # for its certificates
-    peers = {name: f"{scheme}://{LOCAL}:{ports[place]}" for place, name in enumerate(NODES)}
+    peers = {name: f"{scheme}://{LOCAL}:{ports[index]}" for index, name in enumerate(NODES)}
     running = [
         etcd_node(folder, name, peers, f"{scheme}://{LOCAL}:{port}")
         for name, port in zip(NODES, ports[3:], strict=True)
@@ -162,10 +162,10 @@ def etcd_node(
 ) -> subprocess.Popen[bytes]:
     """Start a node of etcd.  A node that joins begins without data, and shows the certificate of the first node."""
     own = folder / (NODES[0] if joins else name)
-    shown = {"cert-file": own / "node.pem", "key-file": own / "node.key"}
+    tls_files = {"cert-file": own / "node.pem", "key-file": own / "node.key"}
     secure = {
-        **shown,
-        **{f"peer-{option}": file for option, file in shown.items()},
+        **tls_files,
+        **{f"peer-{option}": file for option, file in tls_files.items()},
         "peer-trusted-ca-file": folder / AUTHORITY,
         "peer-client-cert-auth": "true",
     }
@@ -195,7 +195,7 @@ def etcd_leader(scheme: str, ports: Sequence[int], tls: ssl.SSLContext | None) -
 
 def outages(folder: Path, times: int) -> list[float]:
     """For how many seconds nobody could write after the leader was killed, that many times."""
-    found = []
+    latencies = []
     cluster = settings.read(folder)
     with StoreClient(folder) as store:
         for number in range(times):
@@ -205,9 +205,9 @@ def outages(folder: Path, times: int) -> list[float]:
             local.kill(folder, leads)
             began = time.perf_counter()
             store.put("k", b"%d" % number)
-            found.append(time.perf_counter() - began)
+            latencies.append(time.perf_counter() - began)
             local.start(folder, cluster, [*cluster.nodes])
-    return found
+    return latencies
 
 
 def without_a_follower(store: Store, folder: Path, seconds: float) -> str:
@@ -241,16 +241,16 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     for tls, security in SECURITY.items():
         with etcd(folder / f"etcd {security}", tls=tls) as theirs, ours(folder / security, tls=tls) as own:
             for clients in counts:
-                found: dict[str, list[Served]] = {theirs.name: [], own.name: []}
+                results: dict[str, list[Served]] = {theirs.name: [], own.name: []}
                 for _ in range(runs):
                     for store in (theirs, own):
-                        found[store.name].append(asyncio.run(load(store, clients, seconds)))
+                        results[store.name].append(asyncio.run(load(store, clients, seconds)))
                 lines += [
-                    format_row([security, str(clients), name], served, found[theirs.name])
-                    for name, served in found.items()
+                    format_row([security, str(clients), name], served, results[theirs.name])
+                    for name, served in results.items()
                 ]
             if tls:
-                alone = without_a_follower(own, folder / security, seconds)
+                degraded = without_a_follower(own, folder / security, seconds)
                 silent = outages(folder / security, 2 if quick else 20)
     return [
         *lines,
@@ -258,18 +258,18 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
         f"Leader killed {len(silent)} times: the next write was answered after {median(silent):.1f} s (median), "
         f"{max(silent):.1f} s at most.",
         "",
-        alone,
+        degraded,
     ]
 
 
 def format_row(which: list[str], served: Sequence[Served], theirs: Sequence[Served]) -> str:
-    ratios = [one.per_s / other.per_s for one, other in zip(served, theirs, strict=True)]
+    ratios = [measurement.per_s / other.per_s for measurement, other in zip(served, theirs, strict=True)]
     cells = [
         *which,
-        f"{median(one.per_s for one in served):.0f}",
+        f"{median(measurement.per_s for measurement in served):.0f}",
         f"{median(ratios):.2f}",
         "-" if served is theirs or len(ratios) == 1 else f"{min(ratios):.2f} to {max(ratios):.2f}",
-        f"{median(one.median_ms for one in served):.1f}",
-        f"{median(one.p99_ms for one in served):.1f}",
+        f"{median(measurement.median_ms for measurement in served):.1f}",
+        f"{median(measurement.p99_ms for measurement in served):.1f}",
     ]
     return row(cells)

@@ -52,7 +52,7 @@ def memory(runs: Runs) -> str:
     return f"{middle(runs, lambda run: run.bytes_per_state):.1f}"
 
 
-def comparison(found: Sequence[tuple[Peer, Runs]], ceiling: Runs | None, native: Runs | None) -> list[str]:
+def comparison(results: Sequence[tuple[Peer, Runs]], ceiling: Runs | None, native: Runs | None) -> list[str]:
     """Everybody on one protocol; `native` is our engine with one worker."""
     lines = head(
         [
@@ -65,7 +65,7 @@ def comparison(found: Sequence[tuple[Peer, Runs]], ceiling: Runs | None, native:
             "bytes/state",
         ]
     )
-    for peer, runs in found:
+    for peer, runs in results:
         speed = f"{middle(runs, lambda run: run.per_second):,.0f}"
         against = NOTHING if native is None else ratio(native, runs)
         lines.append(
@@ -76,7 +76,7 @@ def comparison(found: Sequence[tuple[Peer, Runs]], ceiling: Runs | None, native:
     return lines
 
 
-def models(found: Sequence[tuple[Peer, Runs]]) -> list[str]:
+def models(results: Sequence[tuple[Peer, Runs]]) -> list[str]:
     """Our engine on several models, with the cost of the whole command."""
     lines = head(
         [
@@ -90,7 +90,7 @@ def models(found: Sequence[tuple[Peer, Runs]]) -> list[str]:
             "bytes/state",
         ]
     )
-    for peer, runs in found:
+    for peer, runs in results:
         counts = runs[0].counts
         wall, peak = middle(runs, lambda run: run.wall_s), middle(runs, lambda run: run.peak_bytes / 1e6)
         speed = f"{middle(runs, lambda run: run.per_second):,.0f}"
@@ -99,19 +99,19 @@ def models(found: Sequence[tuple[Peer, Runs]]) -> list[str]:
     return lines
 
 
-def starts(found: Sequence[tuple[str, Sequence[tuple[float, float]]]]) -> list[str]:
+def starts(results: Sequence[tuple[str, Sequence[tuple[float, float]]]]) -> list[str]:
     """Seconds to the first level, cold and warm."""
     lines = head(["model", "cold start, s", "warm start, s"])
-    for model, times in found:
+    for model, times in results:
         cold, warm = median(cold for cold, _ in times), median(warm for _, warm in times)
         lines.append(row([model, f"{cold:.2f}", f"{warm:.2f}"]))
     return lines
 
 
-def proofs(found: Sequence[tuple[Proving, Sequence[ProofRun]]]) -> list[str]:
+def proofs(results: Sequence[tuple[Proving, Sequence[ProofRun]]]) -> list[str]:
     """Format the table of proofs, with the cost of each command."""
     lines = head(["model", "method", "outcome", "queries", "command, s", "CPU, s", "peak, MB"])
-    for case, runs in found:
+    for case, runs in results:
         outcome = "; ".join(dict.fromkeys(run.outcome for run in runs))
         queries = f"{median(run.queries for run in runs):,.0f}"
         wall, cpu = median(run.wall_s for run in runs), median(run.cpu_s for run in runs)
@@ -121,6 +121,6 @@ def proofs(found: Sequence[tuple[Proving, Sequence[ProofRun]]]) -> list[str]:
     return lines
 
 
-def missing(reasons: Sequence[tuple[Peer, str]]) -> list[str]:
+def format_unavailable(reasons: Sequence[tuple[Peer, str]]) -> list[str]:
     """Who could not be measured, and why."""
     return [f"Not measured: {peer.name}, {peer.workers} worker(s): {reason}" for peer, reason in reasons]

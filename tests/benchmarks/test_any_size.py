@@ -35,22 +35,26 @@ def without_peers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
         monkeypatch.delenv(name, raising=False)
 
 
-def told(*properties: tuple[str, str, str]) -> dict[str, Any]:
+def make_result(*properties: tuple[str, str, str]) -> dict[str, Any]:
     """A result with these names, kinds and verdicts."""
     keys = ("title", "kind", "verdict")
-    return {"properties": [{**dict(zip(keys, one, strict=True)), "evidence": "so far"} for one in properties]}
+    return {
+        "properties": [{**dict(zip(keys, prop, strict=True)), "evidence": "so far"} for prop in properties]
+    }
 
 
 def test_only_a_proof_for_any_size_counts() -> None:
     """Of everything but what no induction proves."""
     safe = ("agreement", "always", PROVED)
-    require_proved(PAXOS, told(safe, ("as_x.fairness", "refinement", "unknown"), ("y", "sometimes", "other")))
+    require_proved(
+        PAXOS, make_result(safe, ("as_x.fairness", "refinement", "unknown"), ("y", "sometimes", "other"))
+    )
     with pytest.raises(WrongResult, match="agreement is proved for this size"):
-        require_proved(PAXOS, told(("agreement", "always", "proved for this size")))
+        require_proved(PAXOS, make_result(("agreement", "always", "proved for this size")))
     with pytest.raises(WrongResult, match="as_voting is unknown"):
-        require_proved(PAXOS, told(safe, ("as_voting", "refinement", "unknown")))
+        require_proved(PAXOS, make_result(safe, ("as_voting", "refinement", "unknown")))
     with pytest.raises(WrongResult, match="says nothing of agreement"):
-        require_proved(PAXOS, told())
+        require_proved(PAXOS, make_result())
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,9 @@ def test_a_history_is_judged_as_a_command(tmp_path: Path) -> None:
     case = histories.cases(quick=True)[0]
     run = case.run(0, tmp_path)
     assert run.wall_s >= run.judged_s > 0
-    assert histories.judged([(case, [run])])[-1].startswith("| 500 | 10 | 10 | 0% | linearizable | holds |")
+    assert histories.format_results([(case, [run])])[-1].startswith(
+        "| 500 | 10 | 10 | 0% | linearizable | holds |"
+    )
 
 
 def test_another_verdict_than_the_known_one_makes_no_row(tmp_path: Path) -> None:

@@ -54,8 +54,8 @@ def test_each_section_has_its_method_and_a_command() -> None:
 def test_figures_of_small_instances_do_not_replace_tables(tmp_path: Path) -> None:
     figures = tmp_path / "figures.md"
     figures.write_text(PAGE)
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, RUN, "--quick", "--page", figures], capture_output=True, text=True, cwd=tmp_path
     )
-    assert (done.returncode, figures.read_text()) == (2, PAGE)
-    assert "--page needs the full tables" in done.stderr
+    assert (result.returncode, figures.read_text()) == (2, PAGE)
+    assert "--page needs the full tables" in result.stderr

@@ -30,7 +30,7 @@ from tests.benchmarks.measure import (
 )
 from tests.benchmarks.peers.ceiling import Ceiling, c_compiler
 from tests.benchmarks.peers.quorate import Quorate
-from tests.benchmarks.peers.spin import Spin, counts_in
+from tests.benchmarks.peers.spin import Spin, parse_counts
 from tests.benchmarks.peers.stateright import Stateright
 
 HERE = Path(__file__).resolve().parent
@@ -82,7 +82,7 @@ def test_the_reference_engine_counts_what_the_model_has(tmp_path: Path) -> None:
 @pytest.mark.external
 def test_paxos_by_hand_counts_what_tlc_counts(tmp_path: Path) -> None:
     """So its count for four ballots, which no other tool has confirmed, is to be believed."""
-    found = []
+    results = []
     for ballots in (2, 3, 4):
         program = tmp_path / f"paxos-{ballots}"
         try:
@@ -93,8 +93,8 @@ def test_paxos_by_hand_counts_what_tlc_counts(tmp_path: Path) -> None:
         subprocess.run(
             [compiler, "-std=gnu11", "-O3", f"-DBALLOTS={ballots}", source, "-o", program], check=True
         )
-        found.append(run_that_told(measured([program, str(PAXOS_FOUR_BALLOTS.distinct)])).counts)
-    assert found == [PAXOS_TWO_BALLOTS, PAXOS_THREE_BALLOTS, PAXOS_FOUR_BALLOTS]
+        results.append(run_that_told(measured([program, str(PAXOS_FOUR_BALLOTS.distinct)])).counts)
+    assert results == [PAXOS_TWO_BALLOTS, PAXOS_THREE_BALLOTS, PAXOS_FOUR_BALLOTS]
 
 
 @pytest.mark.external
@@ -107,8 +107,8 @@ def test_the_hand_written_c_compiles_without_a_warning(name: str, tmp_path: Path
         pytest.skip(str(reason))
     source = HERE / "ceiling" / f"{name}.c"
     strict = ["-std=gnu11", "-O2", "-Wall", "-Wextra", "-Werror"]
-    done = measured([compiler, *strict, source, "-o", tmp_path / name])
-    assert (done.exit_code, done.errors) == (0, "")
+    result = measured([compiler, *strict, source, "-o", tmp_path / name])
+    assert (result.exit_code, result.errors) == (0, "")
 
 
 def test_a_peer_with_other_counts_is_an_error(tmp_path: Path) -> None:
@@ -155,9 +155,9 @@ def pan(stored: str, transitions: str) -> str:
 def test_a_count_that_spin_rounded_agrees_only_in_all_its_digits() -> None:
     """pan prints eight digits of 123,558,402."""
     expected = Counts(10_340_352, 123_558_402)
-    assert counts_in(pan("10340352", "1.235584e+08"), expected) == expected
-    assert counts_in(pan("10340352", "1.2355841e+08"), expected) == Counts(10_340_352, 123_558_410)
-    assert counts_in(pan("10340351", "1.235584e+08"), expected).distinct == 10_340_351
+    assert parse_counts(pan("10340352", "1.235584e+08"), expected) == expected
+    assert parse_counts(pan("10340352", "1.2355841e+08"), expected) == Counts(10_340_352, 123_558_410)
+    assert parse_counts(pan("10340351", "1.235584e+08"), expected).distinct == 10_340_351
 
 
 def test_peak_memory_is_that_of_the_child() -> None:
@@ -188,6 +188,6 @@ def test_a_ratio_is_the_median_of_the_ratios_of_each_round() -> None:
 @pytest.mark.external
 def test_a_peer_that_does_not_exist_cannot_be_left_out() -> None:
     """A slip of the keyboard is told, with the names that there are."""
-    done = measured([sys.executable, HERE / "run.py", "--without", "Spinn"])
-    assert done.exit_code == 2
-    assert "there is no peer 'Spinn'; there are Quorate, native engine," in done.errors
+    result = measured([sys.executable, HERE / "run.py", "--without", "Spinn"])
+    assert result.exit_code == 2
+    assert "there is no peer 'Spinn'; there are Quorate, native engine," in result.errors

@@ -17,31 +17,31 @@ from tests.manifest import PYTHON_ONLY
 EARLY = Proving("two-phase-commit-decides-early", "", "bmc", ("commit_validity",), steps=5)
 
 
-def told(verdict: str, steps: int = 0) -> dict[str, Any]:
+def make_result(verdict: str, steps: int = 0) -> dict[str, Any]:
     """A result that says this of the property of `EARLY`."""
     trace = {"steps": [{}] * (steps + 1)}
-    judged = {"title": EARLY.properties[0], "verdict": verdict, "evidence": "so far", "trace": trace}
-    return {"properties": [judged], "proof": {"invariant": ["a", "b"], "found": []}}
+    prop = {"title": EARLY.properties[0], "verdict": verdict, "evidence": "so far", "trace": trace}
+    return {"properties": [prop], "proof": {"invariant": ["a", "b"], "found": []}}
 
 
 def test_a_counterexample_counts_only_if_it_is_a_shortest_one() -> None:
     """Its length is known from breadth-first search."""
-    assert EARLY.checked(told("violated", 5)) == "violated in 5 steps"
+    assert EARLY.checked(make_result("violated", 5)) == "violated in 5 steps"
     with pytest.raises(WrongResult, match=r"\[6\] steps, where 5 is shortest"):
-        EARLY.checked(told("violated", 6))
+        EARLY.checked(make_result("violated", 6))
 
 
 def test_a_proof_of_what_is_broken_is_an_error_and_so_is_the_opposite() -> None:
     """Its speed means nothing."""
     with pytest.raises(WrongResult, match="is proved for this size"):
-        EARLY.checked(told("proved for this size"))
+        EARLY.checked(make_result("proved for this size"))
     with pytest.raises(WrongResult, match="is violated"):
-        evolve(EARLY, steps=None).checked(told("violated", 5))
+        evolve(EARLY, steps=None).checked(make_result("violated", 5))
 
 
 def test_what_was_not_decided_is_a_row_that_says_so() -> None:
     """A budget that ran out is no mistake."""
-    outcome = EARLY.checked(told("bounded to depth 3"))
+    outcome = EARLY.checked(make_result("bounded to depth 3"))
     assert outcome == "not decided, commit_validity: so far"
 
 
@@ -49,8 +49,10 @@ def test_every_broken_variant_of_the_library_can_be_measured() -> None:
     """Each with the constants and the length that the manifest has."""
     entries, _ = library()
     broken = {entry.id for entry in entries if entry.broken}
-    assert {case.spec for case in cases.broken()} == broken - cases.shown_by_lassos() - PYTHON_ONLY
-    assert EARLY in cases.broken()
+    assert {
+        case.spec for case in cases.list_broken_variants()
+    } == broken - cases.list_lasso_variants() - PYTHON_ONLY
+    assert EARLY in cases.list_broken_variants()
     assert {case.spec for case in cases.proofs(quick=False) if case.steps} == {*cases.REFUTED}
 
 

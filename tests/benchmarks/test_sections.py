@@ -16,8 +16,8 @@ def test_a_ratio_compares_the_runs_of_one_round(tmp_path: Path, monkeypatch: pyt
     """A slow round counts for both sides.  Checkpoints are a share of their own search."""
     seconds = {"in memory": [30.0, 2.0, 1.0], "`--disk`, a tenth of the memory": [60.0, 8.0, 3.0]}
 
-    def run(way: large.Way, rms: int, cache: Path) -> tuple[Run, float]:
-        took = seconds.get(way.name, [1.0]).pop()
+    def run(setup: large.Way, rms: int, cache: Path) -> tuple[Run, float]:
+        took = seconds.get(setup.name, [1.0]).pop()
         return Run(two_phase(rms), took, took + 1, 5_000_000), took / 50
 
     monkeypatch.setattr(large.Way, "run", run)

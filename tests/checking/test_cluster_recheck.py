@@ -296,7 +296,7 @@ def test_verdict_names_an_unfinished_declared_instance() -> None:
 @pytest.mark.usefixtures("no_search_budget", "no_simulation")
 def test_a_declared_instance_that_nothing_has_covered_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     assert WarningCode.CLAIM_NOT_CHECKED not in [
-        each.code for each in recheck(Election(), engine="python").warnings
+        warning.code for warning in recheck(Election(), engine="python").warnings
     ]
     monkeypatch.setattr(larger_bounds._Plan, "_walk_all", lambda _: None)
     assert recheck(Election(), engine="python").warnings[-1].code is WarningCode.CLAIM_NOT_CHECKED
@@ -356,7 +356,7 @@ class VotesTwiceWithoutCrash(VotesTwice):
 def test_a_violation_that_needs_the_crash_counter_is_kept() -> None:
     name = "only_a_crash_makes_two_leaders"
     result = recheck(VotesTwiceWithoutCrash(), properties=[name])
-    assert [each.name for each in result.violated] == [name]
+    assert [prop.name for prop in result.violated] == [name]
     assert result.larger_bounds[-1].unbounded
 
 
@@ -380,4 +380,4 @@ class ClaimsMoreThanItsRange(Model[Members]):
 
 def test_a_declared_size_is_checked_even_outside_its_range():
     result = check(ClaimsMoreThanItsRange(), engine="python", larger_bounds=True)
-    assert [each.name for each in result.violated] == ["few_have_joined"]
+    assert [prop.name for prop in result.violated] == ["few_have_joined"]

@@ -123,9 +123,9 @@ def test_an_action_that_the_correct_protocol_lacks_is_decisive() -> None:
 
 
 def test_a_broken_variant_is_never_the_reference() -> None:
-    found = decisive(Fails())
-    assert found is not None
-    assert found.protocol == "purse"
+    step = decisive(Fails())
+    assert step is not None
+    assert step.protocol == "purse"
 
 
 def test_there_is_no_decisive_step_without_a_correct_protocol_that_differs() -> None:

@@ -61,11 +61,15 @@ class Careless(Model[Lamp]):
 
 
 def diagnostics(result: Result) -> list[Diagnostic]:
-    return [each for each in (result.stopped, *result.notes, *result.warnings) if each]
+    return [diagnostic for diagnostic in (result.stopped, *result.notes, *result.warnings) if diagnostic]
 
 
 def test_the_docs_list_exactly_the_codes_and_their_severities() -> None:
-    listed = [(each.code, each.severity) for each in list_explanations() if each.severity != "error"]
+    listed = [
+        (explanation.code, explanation.severity)
+        for explanation in list_explanations()
+        if explanation.severity != "error"
+    ]
     codes = [*StopReason, *WarningCode, *NoteCode]
     assert sorted(listed) == sorted((code.value, Diagnostic(code, "").severity) for code in codes)
     assert len({code.value for code in codes}) == len(codes)
@@ -81,8 +85,10 @@ def test_every_warning_has_a_code_and_a_location() -> None:
         WarningCode.HIDDEN_DEADLOCK,
         WarningCode.BROKEN_VARIANT_PASSED,
     }
-    assert {(each.severity, each.at and each.at.file) for each in result.warnings} == {("warning", __file__)}
-    (vacuous,) = [each for each in result.warnings if each.code is WarningCode.VACUOUS_PROPERTY]
+    assert {(warning.severity, warning.at and warning.at.file) for warning in result.warnings} == {
+        ("warning", __file__)
+    }
+    (vacuous,) = [warning for warning in result.warnings if warning.code is WarningCode.VACUOUS_PROPERTY]
     assert (vacuous.name, vacuous.at) == ("dark_if_broken", dict(result.places)["dark_if_broken"])
 
 
@@ -97,7 +103,7 @@ def test_no_diagnostic_of_any_mode_is_unclassified() -> None:
     ]
     for result in results:
         assert diagnostics(result)
-        assert [each for each in diagnostics(result) if each.code in UNCLASSIFIED] == []
+        assert [diagnostic for diagnostic in diagnostics(result) if diagnostic.code in UNCLASSIFIED] == []
         assert [note for note in result.notes if note.severity == "warning"] == list(result.warnings)
 
 
@@ -112,7 +118,7 @@ def test_a_stop_reason_reaches_the_result_and_json(engine: Any, limit: str, reas
     assert result.stop_reason is reason
     assert (data["stopped"], data["stop_reason"]) == (result.stopped, reason.value)
     assert data["diagnostics"][0]["severity"] == "stop"
-    assert [each["message"] for each in data["diagnostics"]] == [data["stopped"], *data["notes"]]
+    assert [diagnostic["message"] for diagnostic in data["diagnostics"]] == [data["stopped"], *data["notes"]]
 
 
 def test_a_diagnostic_is_a_string_that_keeps_its_code_when_copied() -> None:
@@ -158,8 +164,8 @@ def test_rewording_every_message_changes_no_decision(wording: str, monkeypatch: 
     assert (expected[2], expected[3], expected[5]) == (True, True, "other states")
     create = Diagnostic.__new__
 
-    def reworded(cls: Any, code: Any, _text: str, *rest: Any, **more: Any) -> Diagnostic:
-        return create(cls, code, wording, *rest, **more)
+    def reworded(cls: Any, code: Any, _text: str, *rest: Any, **kwargs: Any) -> Diagnostic:
+        return create(cls, code, wording, *rest, **kwargs)
 
     monkeypatch.setattr(Diagnostic, "__new__", reworded)
     assert set(check(Careless(), engine="python").warnings) == {wording}

@@ -125,7 +125,7 @@ class Careless(Counter):
 
 
 @pytest.mark.parametrize(
-    ("way", "instead"),
+    ("variant", "instead"),
     [
         (
             0,
@@ -137,10 +137,10 @@ class Careless(Counter):
         (4, "Define or import `undefined`."),
     ],
 )
-def test_the_advice_fits_the_mistake(way: int, instead: str) -> None:
+def test_the_advice_fits_the_mistake(variant: int, instead: str) -> None:
     """These are the usual mistakes of someone who is used to mutable values."""
     with pytest.raises(SpecError) as raised:
-        check(Careless(way=way))
+        check(Careless(way=variant))
     assert raised.value.problem.instead == instead
 
 

@@ -45,8 +45,8 @@ def compiled_after(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     trial = engines._trial
 
     def record(*arguments: Any) -> Any:
-        explored, more = trial(*arguments)
-        if more:
+        explored, remainder = trial(*arguments)
+        if remainder:
             counts.append(explored.exploration.distinct)
         return explored, False
 

@@ -84,14 +84,14 @@ class Counters(Model[State]):
         return s.n > 0
 
 
-def tried(model: Counters, **given: object) -> list[tuple[dict[str, int], str]]:
-    found = check(model, larger_bounds=True, **given)  # type: ignore[arg-type]
-    return [(dict(one.constants), one.outcome) for one in found.larger_bounds]
+def list_attempts(model: Counters, **kwargs: object) -> list[tuple[dict[str, int], str]]:
+    result = check(model, larger_bounds=True, **kwargs)  # type: ignore[arg-type]
+    return [(dict(attempt.constants), attempt.outcome) for attempt in result.larger_bounds]
 
 
 def test_each_bound_is_raised_in_turn_and_then_all_together() -> None:
     """Sizes of sorts, and constants that bound nothing, are not raised."""
-    assert tried(Counters()) == [
+    assert list_attempts(Counters()) == [
         ({"most": 3}, "holds"),
         ({"other": 3}, "holds"),
         ({"most": 3, "other": 3}, "holds"),
@@ -101,31 +101,31 @@ def test_each_bound_is_raised_in_turn_and_then_all_together() -> None:
 
 def test_nothing_larger_is_tried_unless_asked() -> None:
     """This is the default of `check` in every released version."""
-    found = check(Counters(bad=4))
-    assert (found.holds, found.larger_bounds) == (True, ())
+    result = check(Counters(bad=4))
+    assert (result.holds, result.larger_bounds) == (True, ())
 
 
 def test_a_violation_beyond_the_bounds_is_the_result() -> None:
     """The result has the constants that expose the violation, so that its trace can be replayed."""
-    found = check(Counters(bad=4), larger_bounds=["most"])
-    assert [prop.name for prop in found.violated] == ["small"]
-    assert dict(found.constants)["most"] == 3
-    assert found.exit_code == 1
-    assert "found: with the larger bounds most=3" in render_brief(found)
+    result = check(Counters(bad=4), larger_bounds=["most"])
+    assert [prop.name for prop in result.violated] == ["small"]
+    assert dict(result.constants)["most"] == 3
+    assert result.exit_code == 1
+    assert "found: with the larger bounds most=3" in render_brief(result)
 
 
 def test_a_violation_may_need_two_larger_bounds() -> None:
-    found = check(Counters(worse=7), larger_bounds=["most", "other"])
-    constants = dict(found.constants)
+    result = check(Counters(worse=7), larger_bounds=["most", "other"])
+    constants = dict(result.constants)
     assert (constants["most"], constants["other"]) == (3, 3)
-    assert found["small_sum"].trace is not None
+    assert result["small_sum"].trace is not None
 
 
 def test_a_constant_that_was_chosen_is_never_changed() -> None:
     """A constant counts as chosen if its value differs from its default."""
-    found = check(Counters(most=1, bad=3), larger_bounds=True)
-    assert found.holds
-    assert {name for one in found.larger_bounds for name, _ in one.constants} == {"other"}
+    result = check(Counters(most=1, bad=3), larger_bounds=True)
+    assert result.holds
+    assert {name for attempt in result.larger_bounds for name, _ in attempt.constants} == {"other"}
 
 
 def test_a_failing_model_is_not_rechecked() -> None:
@@ -141,7 +141,7 @@ class Faults(Counters):
 
 def test_an_assumption_is_not_raised_like_a_bound() -> None:
     """Changing it would check a different claim."""
-    names = {name for constants, _ in tried(Faults()) for name in constants}
+    names = {name for constants, _ in list_attempts(Faults()) for name in constants}
     assert names == {"most"}
 
 
@@ -160,9 +160,11 @@ class Refuses(Counters):
 
 def test_larger_constants_that_the_model_rejects_do_not_fail_the_check() -> None:
     """A constructor may refuse them, or an action may raise."""
-    found = check(Refuses(), larger_bounds=True)
-    assert found.holds
-    assert [(one.constants, one.outcome) for one in found.larger_bounds] == [((("other", 3),), "refused")]
+    result = check(Refuses(), larger_bounds=True)
+    assert result.holds
+    assert [(attempt.constants, attempt.outcome) for attempt in result.larger_bounds] == [
+        ((("other", 3),), "refused")
+    ]
 
 
 @pytest.mark.parametrize("free", [[], ["step"], ["workers"]])
@@ -182,9 +184,9 @@ class Far(Counters):
 
 def test_a_larger_bound_may_reach_a_sometimes_that_a_small_one_misses() -> None:
     """The verdict stays unknown, and the report says which constant is too small."""
-    found = check(Far(), larger_bounds=["most"])
-    assert (found.exit_code, found["three"].holds) == (3, False)
-    assert "6  holds, reaches three" in render_brief(found)
+    result = check(Far(), larger_bounds=["most"])
+    assert (result.exit_code, result["three"].holds) == (3, False)
+    assert "6  holds, reaches three" in render_brief(result)
 
 
 @frozen
@@ -198,7 +200,7 @@ class Lease(Counters):
 
 def test_a_constant_that_is_written_into_a_state_is_no_bound() -> None:
     """The length of a lease is an example."""
-    names = {name for constants, _ in tried(Lease()) for name in constants}
+    names = {name for constants, _ in list_attempts(Lease()) for name in constants}
     assert names == {"most"}
 
 
@@ -266,7 +268,7 @@ class Noisy(Model[Wide]):
 
 
 @pytest.fixture
-def no_room(monkeypatch):
+def tiny_budget(monkeypatch):
     """Shrink the budget so that no exhaustive search with larger bounds fits."""
     monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
     monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
@@ -276,10 +278,10 @@ ENGINES = ["python", "native"]
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_walk_finds_the_bug_and_reports_it_with_a_short_trace_and_small_bounds(no_room, engine):
+def test_a_walk_finds_the_bug_and_reports_it_with_a_short_trace_and_small_bounds(tiny_budget, engine):
     result = check(Noisy(), larger_bounds=True, engine=engine)
     assert (result.exit_code, result.mode, dict(result.constants)["most"]) == (1, "check", 3)
-    assert [(one.constants, one.outcome) for one in result.larger_bounds] == [
+    assert [(attempt.constants, attempt.outcome) for attempt in result.larger_bounds] == [
         ((("most", 3),), "skipped"),
         ((("most", 3),), "violated"),
     ]
@@ -288,7 +290,7 @@ def test_a_walk_finds_the_bug_and_reports_it_with_a_short_trace_and_small_bounds
     assert not result["deadlock_freedom"].holds
 
 
-def test_walks_without_a_violation_leave_the_verdict_and_say_what_they_covered(no_room):
+def test_walks_without_a_violation_leave_the_verdict_and_say_what_they_covered(tiny_budget):
     result = check(Noisy(bad=9), larger_bounds=True, engine="python", seed=7)
     assert result.verdict == check(Noisy(bad=9)).verdict
     attempt = result.larger_bounds[-1]
@@ -298,7 +300,7 @@ def test_walks_without_a_violation_leave_the_verdict_and_say_what_they_covered(n
     assert render_brief(result).count("  holds") == 1
 
 
-def test_walks_run_in_python_if_the_spec_cannot_be_compiled(no_room, monkeypatch):
+def test_walks_run_in_python_if_the_spec_cannot_be_compiled(tiny_budget, monkeypatch):
     def refuse(task):
         raise CallError("native/no-compiler", "there is no compiler")
 
@@ -341,15 +343,15 @@ class Falls(Noisy):
 
 
 @pytest.mark.parametrize(
-    ("model", "name", "most", "actions"),
+    ("model", "name", "limit", "actions"),
     [
         (Stuck(), "deadlock_freedom", 4, ["count"] * 4),
         (Falls(), "stays_high", 3, [*["count"] * 3, "uncount"]),
     ],
 )
-def test_deadlocks_and_step_properties_are_shortened_too(no_room, model, name, most, actions):
+def test_deadlocks_and_step_properties_are_shortened_too(tiny_budget, model, name, limit, actions):
     result = check(model, larger_bounds=True, engine="python")
-    assert ([prop.name for prop in result.violated], dict(result.constants)["most"]) == ([name], most)
+    assert ([prop.name for prop in result.violated], dict(result.constants)["most"]) == ([name], limit)
     assert [step.action for step in result[name].trace.steps[1:]] == actions
 
 
@@ -402,7 +404,7 @@ class ShortTable(Counters):
 
 def test_an_error_with_the_largest_bounds_does_not_hide_a_violation_with_smaller_ones():
     result = check(ShortTable(), larger_bounds=["most"])
-    outcomes = [(dict(one.constants)["most"], one.outcome) for one in result.larger_bounds]
+    outcomes = [(dict(attempt.constants)["most"], attempt.outcome) for attempt in result.larger_bounds]
     assert outcomes == [(3, "holds"), (6, "refused"), (4, "violated")]
     assert result.larger_bounds[-1].states is not None
 
@@ -411,7 +413,7 @@ def test_a_spent_budget_keeps_the_violation_with_the_largest_bounds(monkeypatch)
     monkeypatch.setattr(larger_bounds, "TRIAL_STATES", 12)
     monkeypatch.setattr(larger_bounds, "COMPILATION_STATES", larger_bounds.MIN_STATES)
     result = check(Counters(bad=7), larger_bounds=["most"])
-    outcomes = [(dict(one.constants)["most"], one.outcome) for one in result.larger_bounds]
+    outcomes = [(dict(attempt.constants)["most"], attempt.outcome) for attempt in result.larger_bounds]
     assert outcomes == [(3, "holds"), (6, "violated")]
 
 
@@ -462,9 +464,9 @@ def test_the_number_of_workers_does_not_change_what_walks_find():
         options = CheckOptions(engine="native", seed=seed, workers=workers, walks=Walks(500, 60, swarm=True))
         return RandomBehaviours.of(TwoBugs(), options).walk().exploration.violations
 
-    found = [violations(seed, 1) for seed in range(12)]
-    assert {violation.name for each in found for violation in each} == {"small", "quiet"}
-    assert [violations(seed, 8) for seed in range(12)] == found
+    results = [violations(seed, 1) for seed in range(12)]
+    assert {violation.name for lengths in results for violation in lengths} == {"small", "quiet"}
+    assert [violations(seed, 8) for seed in range(12)] == results
 
 
 def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found(monkeypatch):

@@ -161,17 +161,17 @@ def test_a_simulation_checks_lemmas_on_request(walker: Any) -> None:
 def test_a_state_machine_checks_a_lemma_that_is_named() -> None:
     """By default it checks none."""
     assert [p.name for p in state_machine(Pairs()).checks.always] == ["never_odd"]
-    walked = state_machine(Pairs(), ["n_stays_small"])
-    assert [p.name for p in walked.checks.always] == ["n_stays_small"]
+    machine = state_machine(Pairs(), ["n_stays_small"])
+    assert [p.name for p in machine.checks.always] == ["n_stays_small"]
     with pytest.raises(AssertionError, match="n_stays_small` of Pairs is violated: False: it is 6"):
-        run_state_machine_as_test(walked, settings=settings(phases=[Phase.generate], derandomize=True))
+        run_state_machine_as_test(machine, settings=settings(phases=[Phase.generate], derandomize=True))
 
 
 def test_a_counterexample_to_a_lemma_can_be_replayed() -> None:
     """The replay says that the lemma is false at its end."""
     data = result_data(check(Pairs(), properties=["n_stays_small"]))
-    done = replay(declare(Pairs()), read_trace(data))
-    assert done.conclusion == ("`n_stays_small` is false in the last state",)
+    replayed = replay(declare(Pairs()), read_trace(data))
+    assert replayed.conclusion == ("`n_stays_small` is false in the last state",)
 
 
 # -- what is compiled --
@@ -194,14 +194,14 @@ def test_a_program_has_the_lemmas_after_the_properties() -> None:
 def test_generated_code_numbers_lemmas_after_every_always() -> None:
     """Omitting the lemmas then changes no other number."""
     declaration = declare(Pairs())
-    made = generate_code(compile_model(declaration))
-    assert made.always == ("never_odd", *LEMMAS)
+    generated = generate_code(compile_model(declaration))
+    assert generated.always == ("never_odd", *LEMMAS)
     assert generate_code(compile_model(declaration.without_lemmas())).always == ("never_odd",)
 
 
 def test_a_lemma_that_cannot_be_compiled_harms_no_search_that_leaves_it_out() -> None:
     """Only the selected properties are compiled."""
     assert check(Unread(), engine="native").engine == "native"
-    asked = run_check(Unread(), CheckOptions(properties=["printed_is_short"], skips_trial=True))
-    assert (asked.engine, asked.holds) == ("python", True)
-    assert any("the native engine cannot run this" in note for note in asked.notes)
+    checked = run_check(Unread(), CheckOptions(properties=["printed_is_short"], skips_trial=True))
+    assert (checked.engine, checked.holds) == ("python", True)
+    assert any("the native engine cannot run this" in note for note in checked.notes)

@@ -373,14 +373,14 @@ def test_results_survive_an_interrupt_while_traces_are_rebuilt(
     """A `sometimes` is then reported as reached without a witness, but a counterexample is still rebuilt."""
     monkeypatch.setattr(Meter, "CHECK_EVERY_S", 0.0)
     _goal.is_reached = False
-    found = check(Rising(), engine="python", properties=[name], stopped=lambda: _goal.is_reached)
-    result = found[name]
+    outcome = check(Rising(), engine="python", properties=[name], stopped=lambda: _goal.is_reached)
+    result = outcome[name]
     if name == "stays_below":
         assert result.verdict.evidence is Evidence.VIOLATED
         assert result.trace is not None
         assert len(result.trace.steps) == 901
         return
-    assert found.stopped == "interrupted"
+    assert outcome.stopped == "interrupted"
     assert (str(result.verdict), result.trace, result.holds) == ("bounded to depth 901", None, True)
     assert result.evidence == "reached at depth 901"
-    assert any(note.startswith("the witness of `arrives` is omitted: interrupted") for note in found.notes)
+    assert any(note.startswith("the witness of `arrives` is omitted: interrupted") for note in outcome.notes)

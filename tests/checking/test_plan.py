@@ -132,7 +132,7 @@ def small_budgets(monkeypatch):
 
 
 @pytest.fixture
-def out_of_reach(monkeypatch):
+def small_budget(monkeypatch):
     monkeypatch.setattr(budgets, "REACHABLE_STATES", 25)
 
 
@@ -144,7 +144,7 @@ def test_a_search_that_is_within_reach_keeps_its_counts(monkeypatch):
     assert result.states.distinct > budgets.FIRST_STATES
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 def test_safety_on_an_unbounded_network_is_a_pass_that_names_the_instance_for_deadlock():
     result = check(Election(), larger_bounds=True)
     assert result.exit_code == 0
@@ -156,7 +156,7 @@ def test_safety_on_an_unbounded_network_is_a_pass_that_names_the_instance_for_de
     assert "max_in_flight=4: holds" not in describe_coverage(result)
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 @pytest.mark.parametrize("model", [ReadsNetwork(), Election(fifo=True)], ids=["property", "network"])
 def test_without_an_exhaustive_search_the_advice_is_a_command_that_finishes(model):
     result = check(model, larger_bounds=True)
@@ -167,19 +167,19 @@ def test_without_an_exhaustive_search_the_advice_is_a_command_that_finishes(mode
     assert check(evolve(model, **constants)).exit_code == 0
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 def test_a_situation_that_is_never_reached_is_no_pass():
     assert check(Unreachable(), larger_bounds=True).exit_code != 0
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 def test_a_deadlock_in_the_smaller_instance_is_neither_a_pass_nor_a_violation():
     result = check(Stuck(), larger_bounds=True)
     assert (result.exit_code, result.refuted) == (3, ())
-    assert any("`deadlock_freedom` is violated with requests=1" in each for each in result.warnings)
+    assert any("`deadlock_freedom` is violated with requests=1" in warning for warning in result.warnings)
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 def test_a_named_property_does_not_pass_by_a_smaller_instance():
     assert check(Election(), larger_bounds=True, properties=["one_winner", "deadlock_freedom"]).exit_code == 3
 
@@ -241,14 +241,14 @@ def test_a_node_that_is_down_cannot_restart_in_a_model_without_crashes():
     assert not check_unbounded(NeverBoots(), options).is_deadlock_free
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 def test_an_unbounded_network_has_no_deadlock_if_a_node_can_always_act():
     result = check(Restless(), larger_bounds=["max_in_flight"])
     assert (result.exit_code, result.warnings, result.cluster.in_flight) == (0, (), None)
     assert result["deadlock_freedom"].holds
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 @pytest.mark.parametrize("cls", [Retires, Paused, Halts])
 def test_an_unbounded_network_hides_no_deadlock(cls):
     assert check(cls()).refuted == ("deadlock_freedom",)
@@ -277,7 +277,7 @@ class Reboots(System[Rebooter]):
         return any(node.boots == 3 for node in w.nodes.values())
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 def test_a_witness_has_no_more_crashes_than_the_model_allows():
     result = check(Reboots(), larger_bounds=["max_in_flight"])
     assert result.exit_code != 0
@@ -301,12 +301,12 @@ class Ticking(Election, System[Ticker]):
     nodes: int = 2
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 def test_a_counter_without_a_bound_is_named(monkeypatch):
     monkeypatch.setattr(budgets, "CLAIMED_EFFORT", 1_000)
     result = check(Ticking(), larger_bounds=True)
     assert result.exit_code == 3
-    assert any(each.startswith("`ticks` keeps growing") for each in result.warnings)
+    assert any(warning.startswith("`ticks` keeps growing") for warning in result.warnings)
 
 
 @pytest.mark.parametrize("stage", ["sample", "unbounded"])
@@ -324,11 +324,11 @@ def test_a_limit_on_states_keeps_a_pass_inconclusive():
 
 def test_three_nodes_come_before_larger_bounds_on_two():
     result = check(Election(nodes=2), larger_bounds=["nodes", "requests", "max_in_flight"])
-    searched = [attempt.constants for attempt in result.larger_bounds if attempt.unbounded]
-    assert searched[:3] == [(), (("nodes", 3),), (("requests", 4),)]
+    searched_constants = [attempt.constants for attempt in result.larger_bounds if attempt.unbounded]
+    assert searched_constants[:3] == [(), (("nodes", 3),), (("requests", 4),)]
 
 
-@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.usefixtures("small_budget")
 @pytest.mark.parametrize("cls", [Election, Forgetful])
 def test_the_result_is_the_same_in_child_processes(cls, monkeypatch):
     def run():
@@ -342,11 +342,11 @@ def test_the_result_is_the_same_in_child_processes(cls, monkeypatch):
     monkeypatch.setattr(budgets, "FIRST_STATES", 600)  # only then is there a trial in Python
     monkeypatch.setattr(engines, "_is_worth_compiling", lambda *_: True)
     monkeypatch.setattr(budgets, "MIN_EFFORT", 30_000)
-    alone, children, fork = run(), [], os.fork
+    baseline, children, fork = run(), [], os.fork
     monkeypatch.setattr(os, "fork", lambda: children.append(pid := fork()) or pid)
     token = background.owns_process.set(True)
     try:
-        assert run() == alone
+        assert run() == baseline
     finally:
         background.owns_process.reset(token)
     assert len(children) == 3
@@ -385,15 +385,15 @@ def test_one_more_fault_comes_first_and_combinations_before_further_steps():
 
 
 def test_without_an_estimate_a_series_goes_on_until_a_search_is_cut():
-    searched = []
+    searched_constants = []
     for instance in follow(list_further((), {"nodes": [4, 5, 6, 7]}, {})):
-        searched += [instance.limits["nodes"]] * instance.is_affordable
+        searched_constants += [instance.limits["nodes"]] * instance.is_affordable
         instance.is_cut = instance.limits == {"nodes": 6}
-    assert searched == [4, 5, 6]
+    assert searched_constants == [4, 5, 6]
 
 
 @pytest.mark.parametrize(
-    ("levels", "least", "most"),
+    ("levels", "least", "limit"),
     [
         ((1, 39, 436, 1326, 3504, 8790, 24948, 60258, 113445, 179418), 10**6, 10**7),  # it has 1.6 million
         ((1, 10, 100, 1000, 500, 100, 10), 1721, 2000),
@@ -401,8 +401,8 @@ def test_without_an_estimate_a_series_goes_on_until_a_search_is_cut():
         ((1, 5), inf, inf),
     ],
 )
-def test_the_size_of_a_search_is_estimated_from_its_levels(levels, least, most):
-    assert least <= estimate_states(levels) <= most
+def test_the_size_of_a_search_is_estimated_from_its_levels(levels, least, limit):
+    assert least <= estimate_states(levels) <= limit
 
 
 class Greeter(Voter):

@@ -39,9 +39,9 @@ def test_the_time_limit_ends_the_probe(command: Any, monkeypatch: pytest.MonkeyP
 def test_the_probe_counts_towards_the_time_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     later = SimpleNamespace(monotonic=lambda: time.monotonic() + 3600, process_time=time.process_time)
 
-    def take_an_hour(*given: Any) -> Any:
+    def take_an_hour(*args: Any) -> Any:
         monkeypatch.setattr("checker.engine.search.budget.time", later)
-        return probe.probe(*given)
+        return probe.probe(*args)
 
     monkeypatch.setattr(reader, "probe", take_an_hour)
     assert check(new_model(), timeout_s=600).stop_reason is StopReason.TIME_LIMIT

@@ -39,14 +39,14 @@ def show(prefix: str, form: str | None) -> None:
 )
 @pytest.mark.parametrize("rest", [[], ["--revision", "3"]])
 def test_a_value_is_taken_as_it_is(value: str, rest: list[str]) -> None:
-    for given_ in (["x", value, *rest], [*rest, "x", value]):
-        done = CliRunner().invoke(put, given_)
-        assert done.exit_code == 0, done.output
-        assert json.loads(done.output) == ["x", value, 3 if rest else None, False]
+    for argv in (["x", value, *rest], [*rest, "x", value]):
+        result = CliRunner().invoke(put, argv)
+        assert result.exit_code == 0, result.output
+        assert json.loads(result.output) == ["x", value, 3 if rest else None, False]
 
 
 @pytest.mark.parametrize(
-    ("given_", "expected"),
+    ("argv", "expected"),
     [
         (["--", "--odd", "--raw"], ["--odd", "--raw", None, False]),
         (["x", "--", "--raw"], ["x", "--raw", None, False]),
@@ -56,13 +56,13 @@ def test_a_value_is_taken_as_it_is(value: str, rest: list[str]) -> None:
         (["x", "--revision=0", "v"], ["x", "v", 0, False]),
     ],
 )
-def test_after_two_hyphens_nothing_is_an_option(given_: list[str], expected: list[object]) -> None:
-    done = CliRunner().invoke(put, given_)
-    assert (done.exit_code, json.loads(done.output)) == (0, expected)
+def test_after_two_hyphens_nothing_is_an_option(argv: list[str], expected: list[object]) -> None:
+    result = CliRunner().invoke(put, argv)
+    assert (result.exit_code, json.loads(result.output)) == (0, expected)
 
 
 @pytest.mark.parametrize(
-    "given_",
+    "argv",
     [
         ["--revison", "3", "x", "v"],
         ["--revison=3", "x"],
@@ -76,15 +76,15 @@ def test_after_two_hyphens_nothing_is_an_option(given_: list[str], expected: lis
         ["--", "x", "--raw", "v"],
     ],
 )
-def test_a_mistyped_option_is_a_usage_error(given_: list[str]) -> None:
+def test_a_mistyped_option_is_a_usage_error(argv: list[str]) -> None:
     """The command does not print its help and succeed instead."""
-    assert CliRunner().invoke(put, given_).exit_code == 2
+    assert CliRunner().invoke(put, argv).exit_code == 2
 
 
 def test_help_works_as_the_first_word() -> None:
     for word in ("-h", "--help"):
-        done = CliRunner().invoke(put, [word])
-        assert (done.exit_code, "is an argument unless" in " ".join(done.output.split())) == (0, True)
+        result = CliRunner().invoke(put, [word])
+        assert (result.exit_code, "is an argument unless" in " ".join(result.output.split())) == (0, True)
 
 
 def test_an_optional_argument_may_begin_with_a_hyphen_only_after_two_hyphens() -> None:

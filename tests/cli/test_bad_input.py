@@ -113,11 +113,11 @@ def folder(tmp_path, monkeypatch, specs) -> Path:
     return tmp_path
 
 
-def told(command: str, result, folder: Path) -> str:
+def format_result(command: str, result, folder: Path) -> str:
     """Format a command and its result, without machine-specific paths."""
     library = str(Path(__file__).parents[2])
-    said = result.stderr.replace(str(folder), "FOLDER").replace(library + "/", "")
-    return f"$ quorate {command}\n{said}exit {result.exit_code}\n"
+    stderr = result.stderr.replace(str(folder), "FOLDER").replace(library + "/", "")
+    return f"$ quorate {command}\n{stderr}exit {result.exit_code}\n"
 
 
 @pytest.mark.parametrize(("name", "old", "new"), BROKEN, ids=[case[0] for case in BROKEN])
@@ -129,7 +129,7 @@ def test_mistake_in_a_spec_is_located_and_explained(name, old, new, folder, quor
     assert result.stdout == ""
     assert result.exit_code == 2
     assert "Traceback" not in result.stderr
-    golden(f"bad_spec/{name}.txt", told("check counter.py", result, folder))
+    golden(f"bad_spec/{name}.txt", format_result("check counter.py", result, folder))
 
 
 @pytest.mark.parametrize(("name", "command"), CALLS, ids=[case[0] for case in CALLS])
@@ -138,15 +138,15 @@ def test_mistake_in_a_call_names_the_remedy(name, command, folder, quorate, gold
     assert result.stdout == ""
     assert result.exit_code == 2
     assert "Traceback" not in result.stderr
-    golden(f"bad_call/{name}.txt", told(command, result, folder))
+    golden(f"bad_call/{name}.txt", format_result(command, result, folder))
 
 
-@pytest.mark.parametrize(("command", "named"), FLAGS, ids=[case[0] for case in FLAGS])
-def test_a_flag_is_validated_before_anything_runs(command, named, folder, quorate):
+@pytest.mark.parametrize(("command", "flag_text"), FLAGS, ids=[case[0] for case in FLAGS])
+def test_a_flag_is_validated_before_anything_runs(command, flag_text, folder, quorate):
     result = quorate(*command.split())
     assert result.stdout == ""
     assert result.exit_code == 2
-    assert named in result.stderr
+    assert flag_text in result.stderr
 
 
 def test_a_nondeterministic_action_is_detected(folder, quorate, golden):
@@ -156,7 +156,7 @@ def test_a_nondeterministic_action_is_detected(folder, quorate, golden):
     (folder / "counter.py").write_text(text + "\n\nimport itertools\n\ncalls = itertools.count()\n")
     result = quorate("check", "counter.py")
     assert result.exit_code == 2
-    golden("bad_spec/nondeterministic.txt", told("check counter.py", result, folder))
+    golden("bad_spec/nondeterministic.txt", format_result("check counter.py", result, folder))
 
 
 def test_an_unexpected_exception_is_an_internal_error(monkeypatch, quorate, specs):

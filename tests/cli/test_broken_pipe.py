@@ -14,7 +14,7 @@ def test_a_broken_pipe_ends_the_command_quietly() -> None:
     os.close(reader)
     try:
         command = [sys.executable, "-m", "checker", "check", "transaction-commit", "--no-larger-bounds"]
-        done = subprocess.run(command, stdout=writer, stderr=subprocess.PIPE, text=True)
+        result = subprocess.run(command, stdout=writer, stderr=subprocess.PIPE, text=True)
     finally:
         os.close(writer)
-    assert (done.returncode, done.stderr) == (141, "")
+    assert (result.returncode, result.stderr) == (141, "")

@@ -29,8 +29,8 @@ def check(tmp_path, monkeypatch, quorate):
 
     def run(*arguments: str) -> tuple[bool, int]:
         importlib.invalidate_caches()  # as in a new process
-        done = quorate("check", *(arguments or ["s.py"]))
-        return "from the cache" in done.stdout, done.exit_code
+        result = quorate("check", *(arguments or ["s.py"]))
+        return "from the cache" in result.stdout, result.exit_code
 
     return run
 
@@ -59,12 +59,12 @@ def test_a_file_that_a_property_reads(check):
     assert check() == VIOLATED
 
 
-@pytest.mark.parametrize("place", ["top", "action"])
+@pytest.mark.parametrize("location", ["top", "action"])
 @pytest.mark.parametrize(
     "read", ["os.getenv('LIMIT', 3)", "dict(os.environ).get('LIMIT', 3)", "os.environb.get(b'LIMIT', 3)"]
 )
-def test_an_environment_variable(check, monkeypatch, read, place):
-    write("s.py", spec(**{place: f"import os; L = int({read})"}))
+def test_an_environment_variable(check, monkeypatch, read, location):
+    write("s.py", spec(**{location: f"import os; L = int({read})"}))
     assert [check(), check()] == [PASS, HIT]
     monkeypatch.setenv("LIMIT", "5")
     assert check() == VIOLATED

@@ -172,20 +172,20 @@ def test_simulation_finds_violations_and_is_reproducible(quorate, specs, timeles
 
 
 def test_simulation_shows_a_behaviour(quorate, specs):
-    shown = quorate("simulate", specs / "counter.py", "--depth", "3", "--show").stdout
-    story = shown.partition("the first behaviour of seed 0")[2]
+    result = quorate("simulate", specs / "counter.py", "--depth", "3", "--show").stdout
+    story = result.partition("the first behaviour of seed 0")[2]
     assert [line.split()[0] for line in story.splitlines() if "ticks" in line] == ["1", "2"]
 
 
 @pytest.mark.parametrize(
-    ("there", "end"), [(True, "; the existing file is from an earlier run"), (False, "")]
+    ("exists", "end"), [(True, "; the existing file is from an earlier run"), (False, "")]
 )
-def test_without_a_counterexample_an_old_trace_file_is_named(quorate, specs, tmp_path, there, end):
+def test_without_a_counterexample_an_old_trace_file_is_named(quorate, specs, tmp_path, exists, end):
     """The file is not deleted, and the message keeps the user from mistaking it for a new trace."""
     file = tmp_path / "trace.json"
-    if there:
+    if exists:
         file.write_text("old")
     result = quorate("check", specs / "counter.py", "--trace", file)
     assert result.stderr == f"no counterexample, so {file} was not written{end}\n"
-    assert file.exists() == there
-    assert not there or file.read_text() == "old"
+    assert file.exists() == exists
+    assert not exists or file.read_text() == "old"

@@ -15,7 +15,7 @@ from checker.tools import whole_library
 def test_as_many_checks_run_at_once_as_asked_for(
     quorate: Any, monkeypatch: pytest.MonkeyPatch, options: tuple[str, ...], at_once: set[int]
 ) -> None:
-    given: dict[str, Any] = {}
-    monkeypatch.setattr(whole_library, "check_all", lambda **options: given.update(options) or iter(()))
+    calls: dict[str, Any] = {}
+    monkeypatch.setattr(whole_library, "check_all", lambda **options: calls.update(options) or iter(()))
     quorate("check", "--all", *options)
-    assert given["at_once"] in at_once
+    assert calls["at_once"] in at_once

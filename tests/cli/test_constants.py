@@ -32,7 +32,7 @@ PAIRS = SetType(TupleType((INT, ENUM)))
 
 
 @pytest.mark.parametrize(
-    ("text", "kind", "value"),
+    ("text", "type_", "value"),
     [
         ("3", INT, 3),
         (" -3 ", INT, -3),
@@ -54,14 +54,14 @@ PAIRS = SetType(TupleType((INT, ENUM)))
         ("(1, (2, 3))", SeqType(UnionType((INT, SeqType(INT, None))), None), (1, (2, 3))),
     ],
 )
-def test_text_is_read_by_the_type(text, kind, value):
-    found = parse(f"x={text}", kind)
-    assert found == value
-    assert type(found) is type(value)
+def test_text_is_read_by_the_type(text, type_, value):
+    parsed = parse(f"x={text}", type_)
+    assert parsed == value
+    assert type(parsed) is type(value)
 
 
 @pytest.mark.parametrize(
-    ("text", "kind", "culprit"),
+    ("text", "type_", "culprit"),
     [
         ("three", INT, "three"),
         ("3.0", INT, "3.0"),
@@ -76,9 +76,9 @@ def test_text_is_read_by_the_type(text, kind, value):
         ("x", UnionType((INT, NoneType())), "x"),
     ],
 )
-def test_other_text_is_refused_with_carets_under_the_culprit(text, kind, culprit):
+def test_other_text_is_refused_with_carets_under_the_culprit(text, type_, culprit):
     with pytest.raises(CallError) as raised:
-        parse(f"x={text}", kind)
+        parse(f"x={text}", type_)
     problem = raised.value.problem
     at = problem.at
     assert problem.code == "constant/bad-value"

@@ -41,8 +41,10 @@ def test_the_codes_of_a_json_report_are_explained(quorate) -> None:
     report = quorate("check", "two-phase-commit", "--max-states=2", "--engine=python", "--format=json")
     diagnostics = json.loads(report.stdout)["diagnostics"]
     assert diagnostics
-    for each in diagnostics:
-        assert quorate("explain", each["code"]).stdout.startswith(f"{each['severity']}[{each['code']}]\n")
+    for diagnostic in diagnostics:
+        assert quorate("explain", diagnostic["code"]).stdout.startswith(
+            f"{diagnostic['severity']}[{diagnostic['code']}]\n"
+        )
 
 
 def test_the_page_of_the_manual_is_named(quorate) -> None:
@@ -76,4 +78,4 @@ def test_all_codes_are_listed_without_an_argument(quorate) -> None:
     result = quorate("explain")
     rows = [line for line in result.stdout.splitlines() if line.startswith("  ") and line[2] != " "]
     assert result.exit_code == 0
-    assert [row.split()[0] for row in rows] == [each.code for each in list_explanations()]
+    assert [row.split()[0] for row in rows] == [explanation.code for explanation in list_explanations()]

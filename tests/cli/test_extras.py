@@ -63,10 +63,10 @@ history --help"""
 
 def test_commands_without_their_packages(tmp_path: Path) -> None:
     """Such a command exits with 2 and says how to install the package. Commands that need no extra still run."""
-    given = f"{NEED_CLUSTER}\n{NEED_NOTHING}"
-    done = subprocess.run(
+    text = f"{NEED_CLUSTER}\n{NEED_NOTHING}"
+    result = subprocess.run(
         [sys.executable, "-c", HIDDEN],
-        input=given,
+        input=text,
         capture_output=True,
         text=True,
         cwd=tmp_path,
@@ -74,14 +74,14 @@ def test_commands_without_their_packages(tmp_path: Path) -> None:
     )
     expected = [f"2 True {line}" for line in NEED_CLUSTER.splitlines()]
     expected += [f"0 False {line}" for line in NEED_NOTHING.splitlines()]
-    assert (done.stdout.splitlines(), done.stderr) == (expected, "")
+    assert (result.stdout.splitlines(), result.stderr) == (expected, "")
 
 
 def test_a_missing_posix_module_on_windows_suggests_wsl(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", "win32")
-    told = explain_missing_package(ModuleNotFoundError("No module named 'fcntl'", name="fcntl"))
-    assert told is not None
-    assert "WSL" in told.problem.instead
+    message = explain_missing_package(ModuleNotFoundError("No module named 'fcntl'", name="fcntl"))
+    assert message is not None
+    assert "WSL" in message.problem.instead
 
 
 def test_a_missing_module_of_quorate_itself_gets_no_install_advice() -> None:

@@ -29,12 +29,12 @@ def test_exit_codes(quorate, tmp_path) -> None:
 
 def test_an_unsupported_consistency_model_lists_the_supported_ones(quorate) -> None:
     skew = FILES / "write-skew.transactions.not-linearizable.not-serialisable.jsonl"
-    done = quorate("history", "check", skew, "--consistency", "causal")
-    assert done.exit_code == 2
-    assert "causal consistency cannot be checked for these transactions" in done.stderr
+    result = quorate("history", "check", skew, "--consistency", "causal")
+    assert result.exit_code == 2
+    assert "causal consistency cannot be checked for these transactions" in result.stderr
     assert re.search(
         "linearizable, sequential, seriali[sz]able, strict-seriali[sz]able, snapshot-isolation or read-committed",
-        " ".join(done.stderr.split()),
+        " ".join(result.stderr.split()),
     )
 
 
@@ -43,32 +43,32 @@ def test_a_timeout_is_reported_as_inconclusive(quorate, tmp_path) -> None:
     events = [{"process": p, "type": "invoke", "f": "enqueue", "value": p // 2} for p in range(40)]
     events += [{**event, "type": "ok"} for event in events]
     events += [
-        {"process": 99, "type": kind, "f": "dequeue", "value": value if kind == "ok" else None}
+        {"process": 99, "type": event_type, "f": "dequeue", "value": value if event_type == "ok" else None}
         for value in [*range(20), *range(19), None, 19]
-        for kind in ("invoke", "ok")
+        for event_type in ("invoke", "ok")
     ]
     (tmp_path / "hard.jsonl").write_text("".join(json.dumps(event) + "\n" for event in events))
-    done = quorate("history", "check", tmp_path / "hard.jsonl", "--timeout", 0.3)
-    assert done.exit_code == 3
+    result = quorate("history", "check", tmp_path / "hard.jsonl", "--timeout", 0.3)
+    assert result.exit_code == 3
     assert (
         "INCONCLUSIVE: it is not known whether the history is linearizable: the time budget of 0.3 s ran out"
-        in done.stdout
+        in result.stdout
     )
 
 
 def test_a_history_without_responses_is_inconclusive(quorate, tmp_path) -> None:
     (tmp_path / "h.jsonl").write_text('{"process": 0, "type": "invoke", "f": "write", "value": 1}\n')
-    done = quorate("history", "check", tmp_path / "h.jsonl")
-    assert done.exit_code == 3
-    assert "nothing was checked" in done.stdout
+    result = quorate("history", "check", tmp_path / "h.jsonl")
+    assert result.exit_code == 3
+    assert "nothing was checked" in result.stdout
 
 
 def test_json_has_the_verdict_and_the_operations_that_show_it(quorate) -> None:
-    found = json.loads(quorate("history", "check", STALE, "--format", "json").stdout)
-    assert (found["schema"], found["verdict"], found["exit_code"]) == ("quorate.history/1", "violated", 1)
-    assert [op["f"] for op in found["violation"]["operations"]] == ["write", "write", "read"]
-    assert found["violation"]["culprit"]["line"] == 5
-    assert found["violation"]["minimal"] is True
+    report = json.loads(quorate("history", "check", STALE, "--format", "json").stdout)
+    assert (report["schema"], report["verdict"], report["exit_code"]) == ("quorate.history/1", "violated", 1)
+    assert [op["f"] for op in report["violation"]["operations"]] == ["write", "write", "read"]
+    assert report["violation"]["culprit"]["line"] == 5
+    assert report["violation"]["minimal"] is True
 
 
 @pytest.mark.parametrize("name", ["p.svg", "p.html"])
@@ -96,8 +96,8 @@ def test_ten_thousand_operations_on_ten_keys_take_few_steps(quorate, tmp_path, m
     monkeypatch.setattr(Meter, "check_limits", lambda meter: steps.append(meter._steps))
     for stale in (False, True):
         (tmp_path / "h.jsonl").write_text(lines(Load(stale=stale)))
-        done = quorate("history", "check", tmp_path / "h.jsonl", "--timeout", 10_000)
-        assert done.exit_code == int(stale), done.stdout
+        result = quorate("history", "check", tmp_path / "h.jsonl", "--timeout", 10_000)
+        assert result.exit_code == int(stale), result.stdout
     assert max(steps) < 50_000
 
 

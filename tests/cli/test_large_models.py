@@ -5,8 +5,8 @@ from __future__ import annotations
 
 def test_a_brief_report_says_what_compact_leaves_out(quorate) -> None:
     """Otherwise a model that violates a temporal property would pass silently."""
-    found = quorate("check", "two-phase-commit", "--compact", "64", "--brief")
-    assert (found.exit_code, "note: liveness was not checked (`termination`" in found.stdout) == (
+    result = quorate("check", "two-phase-commit", "--compact", "64", "--brief")
+    assert (result.exit_code, "note: liveness was not checked (`termination`" in result.stdout) == (
         0,
         True,
     )
@@ -16,5 +16,5 @@ def test_an_option_that_a_resumed_search_refuses_is_named_as_it_was_typed(quorat
     assert (
         quorate("check", "two-phase-commit", "--disk", tmp_path / "states", "--max-depth", 3).exit_code == 3
     )
-    found = quorate("check", "--resume", tmp_path / "states", "--no-temporal")
-    assert (found.exit_code, "Leave --no-temporal out" in found.stderr) == (2, True)
+    result = quorate("check", "--resume", tmp_path / "states", "--no-temporal")
+    assert (result.exit_code, "Leave --no-temporal out" in result.stderr) == (2, True)

@@ -25,8 +25,8 @@ def test_show_has_a_section_for_lemmas(quorate, specs):
 
 def test_list_names_lemmas_in_a_row_of_their_own(quorate):
     words = quorate("list", "voting", "--verbose").stdout.replace(",", " ").split()
-    place = words.index("votes_are_for_safe_values")
-    assert words[place - 1] == "lemmas"
+    index = words.index("votes_are_for_safe_values")
+    assert words[index - 1] == "lemmas"
     assert words.count("votes_are_for_safe_values") == 1
 
 
@@ -46,8 +46,8 @@ def test_check_leaves_lemmas_out(quorate, specs):
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_one_lemma_can_be_checked_by_its_name(quorate, specs, engine):
-    given = ["check", specs / "lemmas.py", "--property", "is_even", "--engine", engine]
-    result = quorate(*given, "--format", "json")
+    command = ["check", specs / "lemmas.py", "--property", "is_even", "--engine", engine]
+    result = quorate(*command, "--format", "json")
     assert kinds(result.stdout) == {"is_even": "lemma"}
     assert result.exit_code == 0
 
@@ -76,9 +76,9 @@ def test_text_and_junit_name_lemmas_as_such(quorate, specs):
 
 
 def test_simulate_checks_lemmas_on_request(quorate, specs):
-    given = ["simulate", specs / "lemmas.py", "--behaviours", "3", "--depth", "9", "--format", "json"]
-    assert "is_even" not in kinds(quorate(*given).stdout)
-    result = quorate(*given, "--lemmas")
+    command = ["simulate", specs / "lemmas.py", "--behaviours", "3", "--depth", "9", "--format", "json"]
+    assert "is_even" not in kinds(quorate(*command).stdout)
+    result = quorate(*command, "--lemmas")
     assert kinds(result.stdout)["is_even"] == "lemma"
     assert result.exit_code == 1
 

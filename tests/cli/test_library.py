@@ -14,14 +14,14 @@ from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUn
 
 def test_the_library_knows_its_specs_and_their_variants():
     entries, broken = library()
-    found = {entry.id: entry for entry in entries}
+    by_id = {entry.id: entry for entry in entries}
     assert broken == []
-    assert found["two-phase-commit"].cls is TwoPhaseCommit
-    assert found["two-phase-commit"].family == "transactions"
-    assert found["two-phase-commit"].variant_of is None
-    assert found["two-phase-commit-unilateral-abort"].cls is TwoPhaseCommitUnilateralAbort
-    assert found["two-phase-commit-unilateral-abort"].variant_of is TwoPhaseCommit
-    assert len(found) == len(entries), "no id is used twice"
+    assert by_id["two-phase-commit"].cls is TwoPhaseCommit
+    assert by_id["two-phase-commit"].family == "transactions"
+    assert by_id["two-phase-commit"].variant_of is None
+    assert by_id["two-phase-commit-unilateral-abort"].cls is TwoPhaseCommitUnilateralAbort
+    assert by_id["two-phase-commit-unilateral-abort"].variant_of is TwoPhaseCommit
+    assert len(by_id) == len(entries), "no id is used twice"
 
 
 def test_a_file_is_loaded_by_its_path_though_its_folder_is_called_specs(specs):

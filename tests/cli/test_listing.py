@@ -93,7 +93,7 @@ def test_an_empty_word_filters_nothing(quorate: Any) -> None:
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "message"),
     [
         (["paxso"], "Did you mean `quorate list paxos`?"),
         (["raft", "sketh"], "Did you mean `quorate list raft sketch`?"),
@@ -102,19 +102,19 @@ def test_an_empty_word_filters_nothing(quorate: Any) -> None:
         (["locks", "raft"], "together they match none."),
     ],
 )
-def test_no_match_is_an_error_with_a_suggestion(quorate: Any, arguments: list[str], said: str) -> None:
+def test_no_match_is_an_error_with_a_suggestion(quorate: Any, arguments: list[str], message: str) -> None:
     """Standard output stays empty, and the exit code is 2."""
     result = quorate("list", *arguments)
     assert result.stderr.startswith(
         f"error[call/nothing-fits]: no spec in the library matches `{' '.join(arguments)}`\n"
     )
-    assert said in words(result.stderr)
+    assert message in words(result.stderr)
     assert (result.stdout, result.exit_code) == ("", 2)
 
 
 def test_every_suggestion_finds_something(quorate: Any) -> None:
-    said = words(quorate("list", "raft", "sketh").stderr)
-    (suggested,) = re.findall("`quorate list ([^`]+)`", said)
+    message = words(quorate("list", "raft", "sketh").stderr)
+    (suggested,) = re.findall("`quorate list ([^`]+)`", message)
     assert quorate("list", *suggested.split()).exit_code == 0
 
 

@@ -21,19 +21,20 @@ Quorate = Callable[..., Any]
 
 def test_unexplained_survivors_exit_with_3(quorate: Quorate, tmp_path: Path) -> None:
     """The command passes once a baseline explains them."""
-    done = quorate("mutate", TURNS, "--jobs", 1, "--format", "json")
-    found = json.loads(done.stdout)
-    assert done.exit_code == found["exit_code"] == 3
-    fates = {(one["text"], one["instead"]): one["fate"] for one in found["mutants"]}
+    result = quorate("mutate", TURNS, "--jobs", 1, "--format", "json")
+    report = json.loads(result.stdout)
+    assert result.exit_code == report["exit_code"] == 3
+    fates = {(mutant["text"], mutant["instead"]): mutant["fate"] for mutant in report["mutants"]}
     assert fates["not self.is_free(room)", "False"] == "noticed"
-    survivors = [one for one in found["mutants"] if one["survives"]]
+    survivors = [mutant for mutant in report["mutants"] if mutant["survives"]]
     assert survivors
     baseline = tmp_path / "accepted.toml"
-    entries = ({**one, "spec": TURNS, "reason": "The test says so."} for one in survivors)
+    entries = ({**survivor, "spec": TURNS, "reason": "The test says so."} for survivor in survivors)
     keys = ("spec", "method", "text", "instead", "reason")
     baseline.write_text(
         "".join(
-            "[[accepted]]\n" + "".join(f"{key} = {json.dumps(one[key])}\n" for key in keys) for one in entries
+            "[[accepted]]\n" + "".join(f"{key} = {json.dumps(entry[key])}\n" for key in keys)
+            for entry in entries
         )
     )
     accepted = quorate("mutate", TURNS, "--jobs", 1, "--baseline", baseline)
@@ -42,7 +43,7 @@ def test_unexplained_survivors_exit_with_3(quorate: Quorate, tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "message"),
     [
         (["transaction-commit-aborts-late", "--inherited"], "without any change"),
         ([TURNS, "--since", "nowhere"], "is not a revision"),
@@ -50,19 +51,23 @@ def test_unexplained_survivors_exit_with_3(quorate: Quorate, tmp_path: Path) -> 
         (["no-such-spec"], "no-such-spec"),
     ],
 )
-def test_an_invalid_call_exits_with_2(quorate: Quorate, arguments: list[str], said: str) -> None:
+def test_an_invalid_call_exits_with_2(quorate: Quorate, arguments: list[str], message: str) -> None:
     """So does a model that already violates a property, because its mutants would show nothing."""
-    done = quorate("mutate", *arguments)
-    assert done.exit_code == 2
-    assert said in done.stderr
+    result = quorate("mutate", *arguments)
+    assert result.exit_code == 2
+    assert message in result.stderr
 
 
 def test_parts_of_properties_that_never_matter(quorate: Quorate) -> None:
     """With a single ballot, the comparison of two votes' ballots never matters."""
-    done = quorate("mutate", "voting", "--weaker", "-c", "max_ballot=0", "--format", "json")
-    idle = {(one["method"], one["text"]) for one in json.loads(done.stdout)["mutants"] if one["survives"]}
+    result = quorate("mutate", "voting", "--weaker", "-c", "max_ballot=0", "--format", "json")
+    idle = {
+        (mutant["method"], mutant["text"])
+        for mutant in json.loads(result.stdout)["mutants"]
+        if mutant["survives"]
+    }
     assert ("Voting.one_value_per_ballot", "x.bal == y.bal") in idle
-    assert done.exit_code == 3
+    assert result.exit_code == 3
 
 
 SURVIVOR = MutantResult(
@@ -75,11 +80,11 @@ NOTICED = MutantResult(
 
 def test_the_report_ends_with_the_survivors() -> None:
     """It also counts the mutants that were not tried."""
-    found = Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 3, stopped="interrupted", seconds=2.2)
-    assert render(found) == re.sub(
-        r"  2 s\n\nkilled.*?never_two", "", render(found, verbose=True), flags=re.S
+    mutation = Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 3, stopped="interrupted", seconds=2.2)
+    assert render(mutation) == re.sub(
+        r"  2 s\n\nkilled.*?never_two", "", render(mutation, verbose=True), flags=re.S
     )
-    assert render(found, verbose=True) == (
+    assert render(mutation, verbose=True) == (
         "turns  2 s\n\n"
         "killed (1)\n"
         "  turns.py:3 Turns.enter: `a > b` → `a >= b`\n"
@@ -90,14 +95,16 @@ def test_the_report_ends_with_the_survivors() -> None:
         "stopped: interrupted\n"
         "INCONCLUSIVE: 3 mutants, 1 killed, 1 survives, 1 not tried\n"
     )
-    assert json.loads(render_json(found))["schema"] == "quorate.mutation/1"
+    assert json.loads(render_json(mutation))["schema"] == "quorate.mutation/1"
 
 
 def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> None:
     """Otherwise a reader might assume that inherited methods were mutated too."""
     elsewhere = (InheritedCoverage("raft", 24), InheritedCoverage("raft-reads", 3))
-    found = Mutation("layer", "steps", ((("nodes", 2),), (("nodes", 3),)), (NOTICED,), 1, elsewhere=elsewhere)
-    assert render(found).partition("\nPASS")[0] == (
+    mutation = Mutation(
+        "layer", "steps", ((("nodes", 2),), (("nodes", 3),)), (NOTICED,), 1, elsewhere=elsewhere
+    )
+    assert render(mutation).partition("\nPASS")[0] == (
         "layer\n"
         "searched with nodes=2\n"
         "then with nodes=3, for mutants that survived\n"
@@ -109,9 +116,9 @@ def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> 
 
 def test_findings_have_a_location_and_a_message() -> None:
     """Report formats that annotate source lines need both."""
-    (found,) = MutationReport(Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 2)).findings
-    assert (found.level, found.file, found.line) == ("warning", "specs/consensus/raft/raft.py", 3)
-    assert found.message == "no property fails when `a > b` is always false (Turns.enter)"
+    (finding,) = MutationReport(Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 2)).findings
+    assert (finding.level, finding.file, finding.line) == ("warning", "specs/consensus/raft/raft.py", 3)
+    assert finding.message == "no property fails when `a > b` is always false (Turns.enter)"
 
 
 HELPERS = """
@@ -170,11 +177,13 @@ class Counter(Model[State]):
 def test_functions_without_mutants_are_reported(quorate: Quorate, tmp_path: Path) -> None:
     """Otherwise a spec whose logic is in helpers would pass with almost nothing tested."""
     (file := tmp_path / "helpers.py").write_text(HELPERS)
-    done = quorate("mutate", file, "--jobs", 1, "--report", f"json={tmp_path / 'report.json'}")
+    result = quorate("mutate", file, "--jobs", 1, "--report", f"json={tmp_path / 'report.json'}")
     unmutated = json.loads((tmp_path / "report.json").read_text())["unmutated"]
     assert unmutated == ["has_room", "Rules.allows", "State.is_valid"]
-    assert "not mutated, although a step may call them: has_room, Rules.allows, State.is_valid" in done.stdout
-    assert "; 3 functions not mutated" in done.stdout.splitlines()[-1]
+    assert (
+        "not mutated, although a step may call them: has_room, Rules.allows, State.is_valid" in result.stdout
+    )
+    assert "; 3 functions not mutated" in result.stdout.splitlines()[-1]
 
 
 INDIRECT = """

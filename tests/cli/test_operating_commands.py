@@ -23,45 +23,45 @@ def test_ctrl_c_prints_no_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
         raise KeyboardInterrupt
 
     monkeypatch.setattr(settings, "read", pressed)
-    done = CliRunner().invoke(group, ["cluster", "start"], prog_name="quorate")
-    assert (done.exit_code, done.stderr) == (
+    result = CliRunner().invoke(group, ["cluster", "start"], prog_name="quorate")
+    assert (result.exit_code, result.stderr) == (
         3,
         "interrupted: the operation may or may not have taken effect\n",
     )
 
 
-@pytest.mark.parametrize("begun", ["", "n4: joining as a non-voter ... "])
+@pytest.mark.parametrize("prefix", ["", "n4: joining as a non-voter ... "])
 def test_a_change_without_a_majority_names_both_ways_out(
-    begun: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    prefix: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The nodes may or may not come back. The error starts on a new line, without leaving an empty one."""
     make(tmp_path / "cluster", ("n1", "n2", "n3"), "store")
 
     def remove(folder: Path, name: str, say: Any) -> None:
-        if begun:
-            say(begun)
+        if prefix:
+            say(prefix)
         raise Unanswered("nobody listens", runs="1 of 3 nodes run")
 
     monkeypatch.setattr(membership, "remove", remove)
     call = ["cluster", "remove", "n1", "--cluster", str(tmp_path / "cluster")]
-    done = CliRunner().invoke(group, call, prog_name="quorate")
-    assert done.exit_code == 3
-    assert done.stderr.startswith("\n1 of 3" if begun else "1 of 3")
-    assert "once a majority of the voters runs" in done.stderr
-    assert "quorate cluster export --from-folder" in done.stderr
+    result = CliRunner().invoke(group, call, prog_name="quorate")
+    assert result.exit_code == 3
+    assert result.stderr.startswith("\n1 of 3" if prefix else "1 of 3")
+    assert "once a majority of the voters runs" in result.stderr
+    assert "quorate cluster export --from-folder" in result.stderr
 
 
 def test_a_stopped_cluster_is_reported_in_plain_words(tmp_path: Path) -> None:
     """The message has no errno."""
     make(tmp_path / "cluster", ("n1", "n2", "n3"), "store")
-    with StoreClient(tmp_path / "cluster", 1) as store, pytest.raises(Unanswered) as found:
+    with StoreClient(tmp_path / "cluster", 1) as store, pytest.raises(Unanswered) as raised:
         store.get("a")
-    assert str(found.value).startswith("0 of 3 nodes run")
-    assert str(found.value).endswith("connection refused")
+    assert str(raised.value).startswith("0 of 3 nodes run")
+    assert str(raised.value).endswith("connection refused")
 
 
 @pytest.mark.parametrize(
-    ("silent", "said"),
+    ("silent", "expected"),
     [
         (0, []),
         (1, []),
@@ -69,9 +69,9 @@ def test_a_stopped_cluster_is_reported_in_plain_words(tmp_path: Path) -> None:
         (3, ["0 of 3 nodes answer, which is not a majority"]),
     ],
 )
-def test_the_status_says_that_there_is_no_majority(silent: int, said: list[str]) -> None:
-    rows = [{"role": SILENT if place < silent else "follower"} for place in range(3)]
-    assert majority_warning(rows) == said
+def test_the_status_says_that_there_is_no_majority(silent: int, expected: list[str]) -> None:
+    rows = [{"role": SILENT if index < silent else "follower"} for index in range(3)]
+    assert majority_warning(rows) == expected
 
 
 @pytest.mark.parametrize("command", ["leader", "add n4", "remove n1"])

@@ -17,12 +17,12 @@ BROKEN = ("two-phase-commit-unilateral-abort", "-c", "rms=2", "--property", "con
 
 
 def test_the_counterexample_of_a_check_is_drawn(quorate: Quorate, tmp_path: Path) -> None:
-    found = quorate("check", *BROKEN, "--format", "mermaid", "--report", f"svg={tmp_path / 'run.svg'}")
-    assert found.exit_code == 1
+    result = quorate("check", *BROKEN, "--format", "mermaid", "--report", f"svg={tmp_path / 'run.svg'}")
+    assert result.exit_code == 1
     assert (
-        found.stdout.splitlines()[1] == 'title: "two-phase-commit-unilateral-abort: consistency is violated"'
+        result.stdout.splitlines()[1] == 'title: "two-phase-commit-unilateral-abort: consistency is violated"'
     )
-    assert "rm_chooses_to_abort(rm1)" in found.stdout
+    assert "rm_chooses_to_abort(rm1)" in result.stdout
     assert ET.parse(tmp_path / "run.svg").getroot().tag.endswith("svg")
 
 
@@ -36,10 +36,10 @@ def test_without_a_violation_there_is_a_witness_or_nothing_to_draw(quorate: Quor
 @pytest.mark.parametrize("form", ["mermaid", "svg"])
 def test_the_first_random_behaviour_is_drawn(quorate: Quorate, form: str, tmp_path: Path) -> None:
     walk = ("simulate", "two-phase-commit", "-c", "rms=2", "--depth", "5", "--show", "--format", form)
-    shown = quorate(*walk)
-    assert "the first behaviour of seed 0" in shown.stdout
-    assert quorate(*walk, "--output", tmp_path / "walk").exit_code == shown.exit_code
-    assert (tmp_path / "walk").read_text() == shown.stdout
+    result = quorate(*walk)
+    assert "the first behaviour of seed 0" in result.stdout
+    assert quorate(*walk, "--output", tmp_path / "walk").exit_code == result.exit_code
+    assert (tmp_path / "walk").read_text() == result.stdout
 
 
 def test_a_saved_run_is_shown_and_drawn(quorate: Quorate, tmp_path: Path) -> None:
@@ -47,9 +47,9 @@ def test_a_saved_run_is_shown_and_drawn(quorate: Quorate, tmp_path: Path) -> Non
     run, drawing = tmp_path / "bad.run.json", tmp_path / "bad.svg"
     assert quorate("check", *BROKEN, "--trace", run).exit_code == 1
     assert ["state" in step for step in json.loads(run.read_text())["steps"]] == [True] + [False] * 7
-    shown = quorate("replay", BROKEN[0], run, "--show")
-    assert (shown.exit_code, "rm_chooses_to_abort(rm1)" in shown.stdout) == (0, True)
-    assert "point of no return at step 6: the correct two-phase-commit cannot take this step" in shown.stdout
+    result = quorate("replay", BROKEN[0], run, "--show")
+    assert (result.exit_code, "rm_chooses_to_abort(rm1)" in result.stdout) == (0, True)
+    assert "point of no return at step 6: the correct two-phase-commit cannot take this step" in result.stdout
     assert quorate("replay", BROKEN[0], run, "--format", "svg", "--output", drawing).stdout == ""
     assert "point of no return at step 6" in drawing.read_text()
     assert quorate("replay", BROKEN[0], run, "--output", drawing).exit_code == 2

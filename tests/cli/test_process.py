@@ -28,9 +28,9 @@ def test_help_imports_nothing_heavy():
         "heavy = ('rich', 'psutil', 'attrs', 'specs', 'hypothesis', 'checker.api', 'checker.lang')\n"
         "print(sorted(set(heavy) & set(sys.modules)), file=sys.stderr)\n"
     )
-    done = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True)
-    assert "simulate" in done.stdout
-    assert done.stderr == "[]\n"
+    result = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True)
+    assert "simulate" in result.stdout
+    assert result.stderr == "[]\n"
 
 
 def test_every_command_has_help():
@@ -39,22 +39,22 @@ def test_every_command_has_help():
 
 
 def test_json_is_alone_on_standard_output(specs):
-    done = run("check", specs / "counter.py", "--format", "json")
-    assert json.loads(done.stdout)["exit_code"] == done.returncode == 0
-    assert done.stderr == ""
+    result = run("check", specs / "counter.py", "--format", "json")
+    assert json.loads(result.stdout)["exit_code"] == result.returncode == 0
+    assert result.stderr == ""
 
 
 def test_violation_exits_1(specs):
-    done = run("check", specs / "counter.py", "-c", "jump=5", "--format", "json")
-    assert json.loads(done.stdout)["verdict"] == "violated"
-    assert done.returncode == 1
+    result = run("check", specs / "counter.py", "-c", "jump=5", "--format", "json")
+    assert json.loads(result.stdout)["verdict"] == "violated"
+    assert result.returncode == 1
 
 
 def test_mistakes_go_to_standard_error_with_exit_2(specs):
-    done = run("check", specs / "counter.py", "-c", "limits=5")
-    assert done.stdout == ""
-    assert "Did you mean `limit`?" in done.stderr
-    assert done.returncode == 2
+    result = run("check", specs / "counter.py", "-c", "limits=5")
+    assert result.stdout == ""
+    assert "Did you mean `limit`?" in result.stderr
+    assert result.returncode == 2
 
 
 def test_list_and_show(specs):
@@ -63,7 +63,7 @@ def test_list_and_show(specs):
 
 
 def test_a_limited_encoding_loses_only_the_arrows(specs):
-    done = run(
+    result = run(
         "check",
         specs / "ping_pong.py",
         "-c",
@@ -73,8 +73,8 @@ def test_a_limited_encoding_loses_only_the_arrows(specs):
         "--no-symmetry",
         env={**os.environ, "PYTHONIOENCODING": "latin-1"},
     )
-    assert re.search(r"^2 +\?+.* ball", done.stdout, re.MULTILINE)
-    assert done.returncode == 1
+    assert re.search(r"^2 +\?+.* ball", result.stdout, re.MULTILINE)
+    assert result.returncode == 1
 
 
 ENDLESS = ("check", "two-phase-commit", "-c", "rms=9", "--format", "json")
@@ -105,7 +105,7 @@ def test_ctrl_c_ends_with_the_partial_result():
     assert process.returncode == 3
 
 
-def on_a_terminal(*arguments, until=None, **environment):
+def run_on_terminal(*arguments, until=None, **environment):
     """Run a command on a pseudo-terminal and return its output. Press Ctrl-C once the text `until` appears."""
     main, other = pty.openpty()
     with subprocess.Popen(
@@ -133,26 +133,26 @@ def on_a_terminal(*arguments, until=None, **environment):
 
 
 def test_a_terminal_gets_colours_and_progress():
-    written = on_a_terminal(*ENDLESS[:-2], "--no-symmetry", until="generated/s")
+    written = run_on_terminal(*ENDLESS[:-2], "--no-symmetry", until="generated/s")
     assert "stopping" in written
     assert "\x1b[33m" in written
 
 
 def test_no_color_is_respected(specs):
-    written = on_a_terminal("check", specs / "counter.py", "-c", "jump=5", NO_COLOR="1")
+    written = run_on_terminal("check", specs / "counter.py", "-c", "jump=5", NO_COLOR="1")
     assert "violated" in written
     assert "\x1b[1;31m" not in written
     assert "\x1b[31m" not in written
 
 
 def test_errors_are_coloured_on_a_terminal(specs):
-    assert "\x1b[1;31m" in on_a_terminal("check", specs / "counter.py", "-c", "limits=5")
+    assert "\x1b[1;31m" in run_on_terminal("check", specs / "counter.py", "-c", "limits=5")
 
 
 def test_the_list_fits_a_narrow_terminal():
     """Nothing is wider than the terminal, and no description is cut."""
-    narrow = on_a_terminal("list", "voting", "--verbose", COLUMNS="60", NO_COLOR="1").splitlines()
-    wide = on_a_terminal("list", "voting", "--verbose", COLUMNS="160", NO_COLOR="1")
+    narrow = run_on_terminal("list", "voting", "--verbose", COLUMNS="60", NO_COLOR="1").splitlines()
+    wide = run_on_terminal("list", "voting", "--verbose", COLUMNS="160", NO_COLOR="1")
     assert max(map(len, narrow)) <= 60
     assert sorted("".join(narrow).replace(" ", "")) == sorted("".join(wide.split()))
 
@@ -169,6 +169,6 @@ def test_ctrl_c_while_the_command_is_imported() -> None:
         "from checker.cli import main\n"
         "main()\n"
     )
-    done = subprocess.run([sys.executable, "-c", code, "list"], capture_output=True, text=True, check=False)
-    assert (done.returncode, done.stdout) == (3, "")
-    assert done.stderr == "interrupted before there was a result\n"
+    result = subprocess.run([sys.executable, "-c", code, "list"], capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stdout) == (3, "")
+    assert result.stderr == "interrupted before there was a result\n"

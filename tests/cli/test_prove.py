@@ -20,17 +20,17 @@ proves = pytest.mark.skipif(not hasattr(checker.api, "prove_model"), reason="the
 
 
 def test_help_names_every_option(quorate):
-    told = quorate("prove", "--help").stdout
+    help_text = quorate("prove", "--help").stdout
     for option in (
         "--constant", "--property", "--method", "--depth", "--timeout", "--query-timeout", "--memory", "--seed",
         "--find-lemmas / --no-find-lemmas", "--emit", "--recheck", "--format", "--output", "--save-trace",
     ):  # fmt: skip
-        assert option in told
+        assert option in help_text
     assert "prove" in quorate("--help").stdout
 
 
 @pytest.mark.parametrize(
-    ("options", "said"),
+    ("options", "message"),
     [
         (["--method", "magic"], "'magic' is not one of"),
         (["--method", "induction", "--depth", "3"], "--depth requires"),
@@ -44,10 +44,10 @@ def test_help_names_every_option(quorate):
         (["-c", "rmss=3"], "Did you mean `rms`?"),
     ],
 )
-def test_an_invalid_call_exits_with_2(quorate, options, said):
+def test_an_invalid_call_exits_with_2(quorate, options, message):
     result = quorate("prove", "two-phase-commit", *options)
     assert result.exit_code == 2
-    assert said in result.stderr
+    assert message in result.stderr
     assert result.stdout == ""
 
 

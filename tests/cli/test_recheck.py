@@ -60,7 +60,7 @@ def project(tmp_path, monkeypatch):
 
 
 @contextmanager
-def watching(*arguments: str, setup: str = "") -> Iterator[subprocess.Popen[str]]:
+def start_watch(*arguments: str, setup: str = "") -> Iterator[subprocess.Popen[str]]:
     # A test run in the background inherits an ignored SIGINT.
     start = "import quorate, signal; signal.signal(signal.SIGINT, signal.default_int_handler); quorate.main()"
     command = [sys.executable, "-P", "-c", setup + start, "check", "--watch", *arguments]
@@ -93,7 +93,7 @@ def save(name: str, text: str) -> None:
 def test_every_change_is_checked_even_after_an_error():
     save("pyproject.toml", "[tool.quorate\n")
     Path("spec.py").unlink()
-    with watching() as process:
+    with start_watch() as process:
         assert "project/unreadable" in read_until(process, WAITING)
         save("pyproject.toml", '[tool.quorate]\nspecs = ["spec.py"]\n')
         assert "spec/no-file" in read_until(process, WAITING)
@@ -112,7 +112,7 @@ def test_every_change_is_checked_even_after_an_error():
 
 def test_a_change_restarts_a_running_check_and_no_process_is_left():
     Path("limits.py").unlink()
-    with watching("spec.py", "--no-cache") as process:
+    with start_watch("spec.py", "--no-cache") as process:
         assert "spec/does-not-import" in read_until(process, WAITING)
         descendants = []
         for comment in ("# first", "# second"):
@@ -129,7 +129,7 @@ def test_a_spec_that_rewrites_its_input_is_not_checked_forever():
     save("runs.txt", "")
     rewrite = 'import pathlib\nruns = pathlib.Path("runs.txt")\ntext = runs.read_text()\nruns.write_text(text + "x")\n'
     save("limits.py", rewrite + 'LIMIT = 0 if "edited" in text else 1\n')
-    with watching("spec.py") as process:
+    with start_watch("spec.py") as process:
         output = read_until(process, WAITING)
         assert "PASS" in output
         assert "the spec may be writing it" in output
@@ -143,9 +143,9 @@ def test_a_cached_result_is_watched_for_what_its_search_read():
         "        return int", "        import limits\n\n        return int"
     )
     save("spec.py", late)
-    with watching("spec.py") as process:
+    with start_watch("spec.py") as process:
         assert "PASS" in read_until(process, WAITING)
-    with watching("spec.py") as process:
+    with start_watch("spec.py") as process:
         assert "from the cache" in read_until(process, WAITING)
         save("limits.py", "LIMIT = 0\n")
         assert "FAIL" in read_until(process, WAITING)
@@ -161,7 +161,7 @@ def test_a_check_is_forked_with_quorate_loaded_and_ends_like_a_process():
     save("limits.py", probe + "LIMIT = 1\n")
     # The reports of the check must reach standard output, which the waiting command has reserved.
     setup = "import sys; sys.watcher = True; sys.stdout = open('report.txt', 'w'); "
-    with watching("spec.py", "--timeout", "100", setup=setup) as process:
+    with start_watch("spec.py", "--timeout", "100", setup=setup) as process:
         output = read_until(process, WAITING)
     assert {"forked: True True", "default: True", "exit handler"} <= set(output.splitlines())
     assert "PASS" in Path("report.txt").read_text()
@@ -174,7 +174,7 @@ def test_an_update_of_quorate_restarts_the_command():
         "own = sys.modules['own'] = type(sys)('own'); own.__file__ = 'own.py'; is_own = imports.is_own; "
         "imports.is_own = lambda module: module is own or is_own(module); "
     )
-    with watching("spec.py", setup=setup) as process:
+    with start_watch("spec.py", setup=setup) as process:
         assert "PASS" in read_until(process, WAITING)
         save("own.py", "# updated")
         save("limits.py", "LIMIT = 0\n")

@@ -9,7 +9,7 @@ import pytest
 
 
 @pytest.fixture
-def recorded(quorate, specs, tmp_path):
+def trace_file(quorate, specs, tmp_path):
     """A trace file with a counterexample of three steps."""
     file = tmp_path / "trace.json"
     quorate("check", specs / "counter.py", "-c", "paces={SLOW,FAST}", "--trace", file)
@@ -23,8 +23,8 @@ def edit(file, change):
     file.write_text(json.dumps(data))
 
 
-def test_a_recorded_trace_is_a_behaviour_of_its_spec(quorate, specs, recorded):
-    result = quorate("replay", specs / "counter.py", recorded)
+def test_a_recorded_trace_is_a_behaviour_of_its_spec(quorate, specs, trace_file):
+    result = quorate("replay", specs / "counter.py", trace_file)
     assert result.stdout == (
         "`stays_below` is false in the last state\nPASS: the trace is a behaviour of Counter: 3 steps replayed"
         " (this checks the trace, not the property)\n"
@@ -89,15 +89,15 @@ DIVERGENCES = {
 
 
 @pytest.mark.parametrize("name", DIVERGENCES)
-def test_a_changed_trace_diverges_where_it_was_changed(quorate, specs, recorded, golden, name):
-    edit(recorded, DIVERGENCES[name])
-    result = quorate("replay", specs / "counter.py", recorded)
+def test_a_changed_trace_diverges_where_it_was_changed(quorate, specs, trace_file, golden, name):
+    edit(trace_file, DIVERGENCES[name])
+    result = quorate("replay", specs / "counter.py", trace_file)
     assert result.exit_code == 1
     golden(f"replay/changed-{name}.txt", result.stdout)
 
 
-def test_constants_on_the_command_line_override_those_of_the_file(quorate, specs, recorded):
-    result = quorate("replay", specs / "counter.py", recorded, "-c", "limit=9")
+def test_constants_on_the_command_line_override_those_of_the_file(quorate, specs, trace_file):
+    result = quorate("replay", specs / "counter.py", trace_file, "-c", "limit=9")
     assert "`stays_below` is true in the last state" in result.stdout
     assert result.exit_code == 0
 
@@ -139,9 +139,9 @@ BAD_FILES = {
 }
 
 
-@pytest.mark.parametrize("what", BAD_FILES)
-def test_a_file_without_a_suitable_trace_is_a_call_error(quorate, specs, tmp_path, what):
-    text, code = BAD_FILES[what]
+@pytest.mark.parametrize("description", BAD_FILES)
+def test_a_file_without_a_suitable_trace_is_a_call_error(quorate, specs, tmp_path, description):
+    text, code = BAD_FILES[description]
     file = tmp_path / "bad.json"
     file.write_text(text)
     result = quorate("replay", specs / "counter.py", file)
@@ -158,21 +158,21 @@ def test_an_unknown_property_names_the_nearest(quorate, specs, tmp_path):
     assert result.exit_code == 2
 
 
-def test_a_trace_file_of_another_property_says_so(quorate, specs, recorded):
+def test_a_trace_file_of_another_property_says_so(quorate, specs, trace_file):
     """The requested property is not silently replaced with the one in the file."""
-    result = quorate("replay", specs / "counter.py", recorded, "--property", "reaches_limit")
+    result = quorate("replay", specs / "counter.py", trace_file, "--property", "reaches_limit")
     assert "error[replay/no-such-property]: the trace is of `stays_below`, not of" in result.stderr
     assert result.stdout == ""
     assert result.exit_code == 2
-    named = quorate("replay", specs / "counter.py", recorded, "--property", "stays_below")
-    assert named.exit_code == 0
+    selected = quorate("replay", specs / "counter.py", trace_file, "--property", "stays_below")
+    assert selected.exit_code == 0
 
 
-def test_an_unknown_schema_is_named_with_those_that_are_known(quorate, specs, recorded):
+def test_an_unknown_schema_is_named_with_those_that_are_known(quorate, specs, trace_file):
     """A file with another schema version is not read as if it had the current one."""
-    edit(recorded, lambda data: data.update(schema="quorate.trace/2"))
-    said = quorate("replay", specs / "counter.py", recorded).stderr
-    assert 'its schema is "quorate.trace/2", and this version reads quorate.trace/1' in said
+    edit(trace_file, lambda data: data.update(schema="quorate.trace/2"))
+    stderr = quorate("replay", specs / "counter.py", trace_file).stderr
+    assert 'its schema is "quorate.trace/2", and this version reads quorate.trace/1' in stderr
 
 
 def test_simulate_refuses_contradicting_options(quorate, specs):

@@ -13,43 +13,45 @@ def lock(specs):
 
 
 @pytest.fixture
-def recorded(quorate, lock, tmp_path):
+def lasso_file(quorate, lock, tmp_path):
     """A trace file with a lasso in which one client keeps taking the lock while the other waits."""
     file = tmp_path / "lasso.json"
     assert quorate("check", lock, "--property", "served", "--trace", file).exit_code == 1
     return file
 
 
-def data_of(file):
+def read_json(file):
     return json.loads(file.read_text())
 
 
-def edited(file, change):
+def edit_json(file, change):
     """Change a JSON file in place and return its path."""
-    data = data_of(file)
+    data = read_json(file)
     change(data)
     file.write_text(json.dumps(data))
     return file
 
 
-def test_a_lasso_is_replayed_and_its_loop_shown_again(quorate, lock, recorded, golden):
-    result = quorate("replay", lock, recorded)
+def test_a_lasso_is_replayed_and_its_loop_shown_again(quorate, lock, lasso_file, golden):
+    result = quorate("replay", lock, lasso_file)
     assert result.exit_code == 0
     golden("replay/lasso.txt", result.stdout)
 
 
-def test_the_loop_that_is_shown_has_the_recorded_steps(quorate, lock, recorded):
-    data = data_of(recorded)
-    lines = quorate("replay", lock, recorded).stdout.splitlines()
+def test_the_loop_that_is_shown_has_the_recorded_steps(quorate, lock, lasso_file):
+    data = read_json(lasso_file)
+    lines = quorate("replay", lock, lasso_file).stdout.splitlines()
     begins = lines.index(f"the loop begins in state {data['loop']} and repeats forever")
     actions = [step["action"] for step in data["steps"]][data["loop"] + 1 :]
-    shown = [line.split()[1].partition("(")[0] for line in lines[begins + 1 : begins + 1 + len(actions)]]
-    assert shown == actions
+    action_names = [
+        line.split()[1].partition("(")[0] for line in lines[begins + 1 : begins + 1 + len(actions)]
+    ]
+    assert action_names == actions
 
 
-def test_a_lasso_that_is_no_longer_fair_names_the_broken_assumption(quorate, specs, recorded):
+def test_a_lasso_that_is_no_longer_fair_names_the_broken_assumption(quorate, specs, lasso_file):
     """Under strong fairness the lasso is still a behaviour, but not a counterexample."""
-    result = quorate("replay", f"{specs / 'lock.py'}:PatientLock", recorded)
+    result = quorate("replay", f"{specs / 'lock.py'}:PatientLock", lasso_file)
     assert (
         "`served` is false of this behaviour, but the behaviour is unfair, so it is not a counterexample"
         in result.stdout
@@ -58,41 +60,41 @@ def test_a_lasso_that_is_no_longer_fair_names_the_broken_assumption(quorate, spe
     assert result.exit_code == 0
 
 
-def test_a_lasso_that_no_longer_refutes_its_property_says_so(quorate, lock, recorded):
+def test_a_lasso_that_no_longer_refutes_its_property_says_so(quorate, lock, lasso_file):
     """No client ever requests the lock, so none starves."""
-    edited(recorded, lambda data: data.update(steps=data["steps"][:1], loop=0))
-    assert quorate("replay", lock, recorded).stdout == (
+    edit_json(lasso_file, lambda data: data.update(steps=data["steps"][:1], loop=0))
+    assert quorate("replay", lock, lasso_file).stdout == (
         "it stays in state 0 forever\n"
         "`served` is true of this behaviour\n"
         "PASS: the trace is a behaviour of Lock: 0 steps replayed (this checks the trace, not the property)\n"
     )
 
 
-def test_stuttering_while_a_fair_action_is_enabled_is_unfair(quorate, lock, recorded):
-    edited(recorded, lambda data: data.update(steps=data["steps"][:2], loop=1))
-    result = quorate("replay", lock, recorded)
+def test_stuttering_while_a_fair_action_is_enabled_is_unfair(quorate, lock, lasso_file):
+    edit_json(lasso_file, lambda data: data.update(steps=data["steps"][:2], loop=1))
+    result = quorate("replay", lock, lasso_file)
     assert "it stays in state 1 forever" in result.stdout
     assert "it breaks weak fairness of grant(c" in result.stdout
 
 
-def test_a_loop_that_does_not_close_is_reported_with_what_differs(quorate, lock, recorded, golden):
-    edited(recorded, lambda data: data["steps"].pop())
-    result = quorate("replay", lock, recorded)
+def test_a_loop_that_does_not_close_is_reported_with_what_differs(quorate, lock, lasso_file, golden):
+    edit_json(lasso_file, lambda data: data["steps"].pop())
+    result = quorate("replay", lock, lasso_file)
     assert result.exit_code == 1
     golden("replay/open-loop.txt", result.stdout)
 
 
-def test_a_loop_diverges_at_a_step_that_the_spec_does_not_allow(quorate, lock, recorded):
-    edited(recorded, lambda data: data["steps"][-1].update(action="release", arguments={"c": "c1"}))
-    result = quorate("replay", lock, recorded)
-    last = len(data_of(recorded)["steps"]) - 1
+def test_a_loop_diverges_at_a_step_that_the_spec_does_not_allow(quorate, lock, lasso_file):
+    edit_json(lasso_file, lambda data: data["steps"][-1].update(action="release", arguments={"c": "c1"}))
+    result = quorate("replay", lock, lasso_file)
+    last = len(read_json(lasso_file)["steps"]) - 1
     assert f"it diverges at step {last} of {last}" in result.stdout
     assert result.exit_code == 1
 
 
 @pytest.mark.parametrize("loop", [-1, 99, "3", True, 1.5, []])
-def test_an_invalid_loop_index_is_a_call_error(quorate, lock, recorded, loop):
-    result = quorate("replay", lock, edited(recorded, lambda data: data.update(loop=loop)))
+def test_an_invalid_loop_index_is_a_call_error(quorate, lock, lasso_file, loop):
+    result = quorate("replay", lock, edit_json(lasso_file, lambda data: data.update(loop=loop)))
     assert result.stderr.startswith("error[replay/no-trace]")
     assert f"its loop begins at {json.dumps(loop)}" in result.stderr
     assert (result.exit_code, result.stdout) == (2, "")
@@ -109,7 +111,7 @@ def test_a_lasso_cannot_contain_a_stuttering_step(quorate, tmp_path):
     assert "wait() changes nothing, so it cannot be a step of a lasso" in result.stdout
     assert "no action is enabled" not in result.stdout
     assert result.exit_code == 1
-    data = data_of(trace)
+    data = read_json(trace)
     trace.write_text(json.dumps({**data, "loop": None}))
     assert quorate("replay", spec, trace).exit_code == 0
 
@@ -149,14 +151,14 @@ def test_a_result_keeps_its_lasso(quorate, lock, tmp_path):
 # -- lassos of refinements ------------------------------------------------------------------------
 
 
-def replayed(quorate, specs, tmp_path, recorded_by, model, change=None):
+def record_and_replay(quorate, specs, tmp_path, recorded_by, model, change=None):
     """Record a lasso that refutes the refinement of `recorded_by`, and replay it under `model`."""
     file = tmp_path / "light.json"
     spec = specs / "light.py"
-    asked = ("--property", "as_light", "--no-deadlock", "--trace", file)
-    assert quorate("check", f"{spec}:{recorded_by}", *asked).exit_code == 1
+    options = ("--property", "as_light", "--no-deadlock", "--trace", file)
+    assert quorate("check", f"{spec}:{recorded_by}", *options).exit_code == 1
     if change is not None:
-        edited(file, change)
+        edit_json(file, change)
     return quorate("replay", f"{spec}:{model}", file)
 
 
@@ -165,7 +167,7 @@ def test_a_fair_lasso_that_breaks_abstract_fairness_refutes_the_refinement(
     quorate, specs, tmp_path, model, golden
 ):
     """The lasso loops or stutters immediately. All its steps are steps of the abstract model."""
-    result = replayed(quorate, specs, tmp_path, model, model)
+    result = record_and_replay(quorate, specs, tmp_path, model, model)
     assert result.exit_code == 0
     assert "is true" not in result.stdout
     golden(f"replay/refinement-{model}.txt", result.stdout)
@@ -173,7 +175,7 @@ def test_a_fair_lasso_that_breaks_abstract_fairness_refutes_the_refinement(
 
 def test_a_lasso_that_the_model_forbids_does_not_refute_its_refinement(quorate, specs, tmp_path):
     """Stuttering immediately is unfair to the action `charges`."""
-    result = replayed(quorate, specs, tmp_path, "IdleBattery", "Battery")
+    result = record_and_replay(quorate, specs, tmp_path, "IdleBattery", "Battery")
     assert (
         "`as_light` is false of this behaviour, but the behaviour is unfair, so it is not a counterexample"
         in result.stdout
@@ -193,26 +195,26 @@ def test_a_lasso_that_keeps_abstract_fairness_satisfies_the_refinement(quorate, 
         ]
         data["loop"] = len(states) - 1
 
-    result = replayed(quorate, specs, tmp_path, "IdleBattery", "IdleBattery", lit)
+    result = record_and_replay(quorate, specs, tmp_path, "IdleBattery", "IdleBattery", lit)
     assert result.stdout.splitlines()[-2] == "`as_light` is true of this behaviour"
 
 
 def test_a_fairness_lasso_does_not_refute_the_steps_of_a_refinement(quorate, specs, tmp_path):
-    result = replayed(
+    result = record_and_replay(
         quorate, specs, tmp_path, "Battery", "Battery", lambda data: data.update(property="as_light.steps")
     )
     assert result.stdout.splitlines()[-2] == "`as_light.steps` is true of this behaviour"
 
 
 @pytest.mark.parametrize(
-    ("model", "told"),
+    ("model", "message"),
     [
         ("FlashingBattery", "`as_light` is false for the initial state"),
         ("BlinkingBattery", "`as_light` is false for step 1"),
     ],
 )
 def test_a_lasso_is_refuted_at_the_first_step_that_the_abstract_model_lacks(
-    quorate, specs, tmp_path, model, told
+    quorate, specs, tmp_path, model, message
 ):
     """All steps are checked, not only the last one, and they are checked before fairness."""
     on = model == "FlashingBattery"
@@ -224,5 +226,5 @@ def test_a_lasso_is_refuted_at_the_first_step_that_the_abstract_model_lacks(
         ]
         data["loop"] = 2
 
-    result = replayed(quorate, specs, tmp_path, "Battery", model, charged)
-    assert result.stdout.splitlines()[-2] == told
+    result = record_and_replay(quorate, specs, tmp_path, "Battery", model, charged)
+    assert result.stdout.splitlines()[-2] == message

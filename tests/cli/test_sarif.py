@@ -51,7 +51,7 @@ def results(tmp_path, monkeypatch, quorate):
         assert outcome.exit_code != 70, outcome.stderr
         rows = []
         for result in json.loads(Path("out.sarif").read_text())["runs"][0]["results"]:
-            (location,) = (one["physicalLocation"] for one in result["locations"])
+            (location,) = (site["physicalLocation"] for site in result["locations"])
             rows.append(
                 (result["level"], location["artifactLocation"]["uri"], location["region"]["startLine"])
             )

@@ -33,12 +33,12 @@ def traces(tmp_path_factory):
     return {file.name: file.read_text() for file in folder.iterdir()}
 
 
-def turned(data):
+def reformat_json(data):
     """Return the same data with keys in reverse order and integers as floats, as some tools write them."""
     if isinstance(data, dict):
-        return {name: turned(data[name]) for name in reversed(data)}
+        return {name: reformat_json(data[name]) for name in reversed(data)}
     if isinstance(data, list):
-        return [turned(item) for item in data]
+        return [reformat_json(item) for item in data]
     return float(data) if type(data) is int else data
 
 
@@ -47,7 +47,7 @@ SAVED = {
     "byte-order mark": lambda text: text.encode("utf-8-sig"),
     "UTF-16, CRLF": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
     "compressed": lambda text: gzip.compress(text.encode()),
-    "laid out anew": lambda text: json.dumps(turned(json.loads(text))).encode(),
+    "laid out anew": lambda text: json.dumps(reformat_json(json.loads(text))).encode(),
 }
 
 
@@ -56,11 +56,11 @@ SAVED = {
 def test_a_reformatted_trace_still_replays(quorate, traces, tmp_path, name, form):
     file = tmp_path / name
     file.write_bytes(SAVED[form](traces[name]))
-    found = quorate("replay", SPEC, file)
-    assert "`consistency` is false in the last state\nPASS: " in found.stdout, found.output
+    result = quorate("replay", SPEC, file)
+    assert "`consistency` is false in the last state\nPASS: " in result.stdout, result.output
 
 
-def before(data):
+def to_old_format(data):
     """Convert ITF to the form of version 0.1.0: arguments as an object, no constants, and the tag `None`."""
     for state in data["states"]:
         if "arguments" in state["#meta"]:
@@ -85,22 +85,22 @@ def foreign(data):
     return json.loads(text.replace('"tag": "Outcome"', '"tag": "Some"'))
 
 
-@pytest.mark.parametrize(("change", "concluded"), [(before, True), (foreign, False)])
+@pytest.mark.parametrize(("change", "concluded"), [(to_old_format, True), (foreign, False)])
 def test_itf_from_older_versions_and_other_tools_replays(quorate, traces, tmp_path, change, concluded):
     file = tmp_path / "trace.itf.json"
     file.write_text(json.dumps(change(json.loads(traces["trace.itf.json"]))))
-    found = quorate("replay", SPEC, file, "-c", "rms=2")
-    assert "PASS: the trace is a behaviour of" in found.stdout, found.output
-    assert ("`consistency` is false" in found.stdout) is concluded
+    result = quorate("replay", SPEC, file, "-c", "rms=2")
+    assert "PASS: the trace is a behaviour of" in result.stdout, result.output
+    assert ("`consistency` is false" in result.stdout) is concluded
 
 
 def test_a_state_that_no_action_leads_to_is_reported(quorate, traces, tmp_path):
     """The trace names no actions, and the correct protocol has no step to that state."""
     file = tmp_path / "trace.itf.json"
     file.write_text(json.dumps(foreign(json.loads(traces["trace.itf.json"]))))
-    found = quorate("replay", "two-phase-commit", file, "-c", "rms=2")
-    assert "no action leads to the recorded state" in found.stdout
-    assert found.exit_code == 1
+    result = quorate("replay", "two-phase-commit", file, "-c", "rms=2")
+    assert "no action leads to the recorded state" in result.stdout
+    assert result.exit_code == 1
 
 
 def test_a_foreign_lasso_need_not_repeat_the_first_state_of_its_loop(quorate, tmp_path):
@@ -112,11 +112,11 @@ def test_a_foreign_lasso_need_not_repeat_the_first_state_of_its_loop(quorate, tm
         "    @action\n    def turns(self, s: S) -> S | None:\n        return S(not s.on)\n"
     )
     states = [{"on": False}, {"on": True}, {"on": False}]
-    for shown in (states, states[:2]):
+    for subset in (states, states[:2]):
         file = tmp_path / "lasso.itf.json"
-        file.write_text(json.dumps({"vars": ["on"], "states": shown, "loop": 0}))
-        told = quorate("replay", spec, file).stdout
-        assert "the loop begins in state 0 and repeats forever\n   1  turns()\n   2  turns()\n" in told
+        file.write_text(json.dumps({"vars": ["on"], "states": subset, "loop": 0}))
+        stdout = quorate("replay", spec, file).stdout
+        assert "the loop begins in state 0 and repeats forever\n   1  turns()\n   2  turns()\n" in stdout
 
 
 LOOKS = {
@@ -141,9 +141,9 @@ LOOKS = {
 def test_the_error_says_what_a_file_holds_instead_of_a_trace(quorate, tmp_path, text):
     file = tmp_path / "trace.json"
     file.write_text(text)
-    found = quorate("replay", SPEC, file)
-    assert found.exit_code == 2
-    assert LOOKS[text] in " ".join(found.stderr.split())
+    result = quorate("replay", SPEC, file)
+    assert result.exit_code == 2
+    assert LOOKS[text] in " ".join(result.stderr.split())
 
 
 JSON = st.recursive(

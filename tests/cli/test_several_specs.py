@@ -69,10 +69,10 @@ def project(tmp_path, monkeypatch):
 def test_the_exit_code_is_that_of_the_worst_spec_and_neighbours_are_not_mixed_up(
     project, quorate, specs, code
 ):
-    done = quorate("check", *specs, "--brief")
-    assert done.exit_code == code
-    assert ("none.py` does not exist" in done.stderr) == ("none.py" in specs)
-    assert done.stdout.count("small is violated") == specs.count("bad/spec.py")
+    result = quorate("check", *specs, "--brief")
+    assert result.exit_code == code
+    assert ("none.py` does not exist" in result.stderr) == ("none.py" in specs)
+    assert result.stdout.count("small is violated") == specs.count("bad/spec.py")
 
 
 @pytest.mark.parametrize("package", ["parts", "specs"])
@@ -88,8 +88,8 @@ def test_packages_of_the_same_name_are_not_mixed_up(project, quorate, package):
     inside = "specs/" if package == "specs" else ""
     for names, codes in ((("good", "bad"), [0, 1]), (("bad", "good"), [1, 0])):
         files = [f"{name}/{inside}spec.py" for name in names]
-        done = quorate("check", *files, "--format", "json")
-        assert [one["exit_code"] for one in json.loads(done.stdout)["results"]] == codes
+        result = quorate("check", *files, "--format", "json")
+        assert [entry["exit_code"] for entry in json.loads(result.stdout)["results"]] == codes
 
 
 def test_an_error_outranks_an_inconclusive_verdict(project, quorate):
@@ -101,53 +101,53 @@ def test_one_run_writes_all_reports(project, quorate):
     reports = [
         f"--report={form}=out.{form}" for form in ("markdown", "json", "junit", "sarif", "github", "text")
     ]
-    done = quorate("check", "good/spec.py", "bad/spec.py", "none.py", *reports, "--report", "github=-")
-    assert done.exit_code == 1
-    assert f"::error file=bad/spec.py,line={LINE},title=count (most=3)%3A small::" in done.stdout
-    assert Path("out.github").read_text() in done.stdout
+    result = quorate("check", "good/spec.py", "bad/spec.py", "none.py", *reports, "--report", "github=-")
+    assert result.exit_code == 1
+    assert f"::error file=bad/spec.py,line={LINE},title=count (most=3)%3A small::" in result.stdout
+    assert Path("out.github").read_text() in result.stdout
     assert "<details>" in Path("out.markdown").read_text()
-    assert "3 specs" in done.stdout
+    assert "3 specs" in result.stdout
     data = json.loads(Path("out.json").read_text())
-    assert [one["exit_code"] for one in data["results"]] == [0, 1, 2]
+    assert [entry["exit_code"] for entry in data["results"]] == [0, 1, 2]
     assert data["exit_code"] == 1
     suites = ET.parse("out.junit").getroot()
     assert [suite.get("failures") for suite in suites] == ["0", "1", "1"]
-    places = [
-        one["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]
-        for one in json.loads(Path("out.sarif").read_text())["runs"][0]["results"]
-        if one["level"] == "error"
+    uris = [
+        entry["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]
+        for entry in json.loads(Path("out.sarif").read_text())["runs"][0]["results"]
+        if entry["level"] == "error"
     ]
-    assert places == ["bad/spec.py", "."]
+    assert uris == ["bad/spec.py", "."]
 
 
 def test_a_deadlock_is_shown_at_the_last_action(project, quorate):
     """Deadlock freedom has no method of its own to point at."""
     text = SPEC.replace("else State(0)", "else None")
     Path("good/spec.py").write_text(text)
-    done = quorate("check", "good/spec.py", "--format", "github")
+    result = quorate("check", "good/spec.py", "--format", "github")
     line = 1 + text.splitlines().index("    def add(self, s: State) -> State | None:")
-    assert done.stdout.startswith(
+    assert result.stdout.startswith(
         f"::error file=good/spec.py,line={line},title=count (most=3)%3A deadlock_freedom"
     )
 
 
 def test_the_report_of_a_single_spec_is_the_same_with_and_without_further_reports(project, quorate, timeless):
-    alone = quorate("check", "bad/spec.py")
+    single = quorate("check", "bad/spec.py")
     with_more = quorate("check", "bad/spec.py", "--report", "sarif=x")
-    assert timeless(alone.stdout) == timeless(with_more.stdout)
-    assert alone.exit_code == with_more.exit_code == 1
+    assert timeless(single.stdout) == timeless(with_more.stdout)
+    assert single.exit_code == with_more.exit_code == 1
 
 
 def test_an_unwritable_report_is_an_error_before_the_search(project, quorate):
-    done = quorate("check", "good/spec.py", "--report", "sarif=nowhere/x.sarif")
-    assert done.exit_code == 2
-    assert "nowhere/x.sarif" in done.stderr
+    result = quorate("check", "good/spec.py", "--report", "sarif=nowhere/x.sarif")
+    assert result.exit_code == 2
+    assert "nowhere/x.sarif" in result.stderr
 
 
 def test_an_unknown_format_is_refused_with_the_list(project, quorate):
-    done = quorate("check", "good/spec.py", "--report", "html=x")
-    assert done.exit_code == 2
-    assert "markdown" in done.stderr
+    result = quorate("check", "good/spec.py", "--report", "html=x")
+    assert result.exit_code == 2
+    assert "markdown" in result.stderr
 
 
 # -- [tool.quorate] --
@@ -165,22 +165,22 @@ def test_a_project_names_its_specs_and_their_options(project, quorate):
     assert quorate("check", "-c", "most=3").exit_code == 1  # the command line takes precedence
     configure('specs = ["good/spec.py", "bad/spec.py"]\nproperties = ["one"]')
     os.chdir("good")
-    done = quorate("check", "--format", "json")
-    assert done.exit_code == 0
-    assert [[prop["name"] for prop in one["properties"]] for one in json.loads(done.stdout)["results"]] == [
-        ["one"]
-    ] * 2
+    result = quorate("check", "--format", "json")
+    assert result.exit_code == 0
+    assert [
+        [prop["name"] for prop in entry["properties"]] for entry in json.loads(result.stdout)["results"]
+    ] == [["one"]] * 2
 
 
 def test_without_such_a_table_a_spec_is_missing(project, quorate):
     assert "Missing argument" in quorate("check").stderr
     Path("pyproject.toml").write_text('[project]\nname = "specs"\n')
-    done = quorate("check")
-    assert (done.exit_code, "Missing argument" in done.stderr) == (2, True)
+    result = quorate("check")
+    assert (result.exit_code, "Missing argument" in result.stderr) == (2, True)
 
 
 @pytest.mark.parametrize(
-    ("text", "line", "said"),
+    ("text", "line", "message"),
     [
         ('spec = ["good/spec.py"]', 5, "Did you mean `specs`?"),
         ("timeout = 3", 4, "must be a list of specs"),
@@ -197,12 +197,12 @@ def test_without_such_a_table_a_spec_is_missing(project, quorate):
         ("specs = [", 1, "cannot be read"),
     ],
 )
-def test_a_mistake_in_the_table_is_shown_with_its_line(project, quorate, text, line, said):
+def test_a_mistake_in_the_table_is_shown_with_its_line(project, quorate, text, line, message):
     configure(text)
-    done = quorate("check")
-    assert done.exit_code == 2
-    assert f"pyproject.toml:{line}:" in done.stderr
-    assert said in done.stderr
+    result = quorate("check")
+    assert result.exit_code == 2
+    assert f"pyproject.toml:{line}:" in result.stderr
+    assert message in result.stderr
 
 
 @pytest.mark.parametrize("value", ['"many"', "5, mots = 3"])
@@ -211,7 +211,7 @@ def test_a_mistake_in_a_constant_is_blamed_on_the_file(project, quorate, value):
     configure(
         f'specs = [\n  "good/spec.py",\n  {{ spec = "bad/spec.py", constants = {{ most = {value} }} }},\n]'
     )
-    done = quorate("check")
-    assert done.exit_code == 2
-    assert "pyproject.toml:7:" in done.stderr
-    assert "command line" not in done.stderr
+    result = quorate("check")
+    assert result.exit_code == 2
+    assert "pyproject.toml:7:" in result.stderr
+    assert "command line" not in result.stderr

@@ -51,21 +51,21 @@ class Lamp(Switch):
 
 def sections(text):
     """Return the rows under each title, with whitespace normalised."""
-    found, title = {}, ""
+    titles, title = {}, ""
     for line in text.splitlines():
         if line and not line.startswith(" "):
             title = line
         elif line:
-            found.setdefault(title, []).append(" ".join(line.split()))
-    return found
+            titles.setdefault(title, []).append(" ".join(line.split()))
+    return titles
 
 
 def test_show_names_temporal_properties_with_their_parameters_and_what_is_fair(quorate, specs):
-    found = sections(quorate("show", f"{specs / 'lock.py'}:Lock").stdout)
-    assert found["temporal, in every fair behaviour"] == [
+    titles = sections(quorate("show", f"{specs / 'lock.py'}:Lock").stdout)
+    assert titles["temporal, in every fair behaviour"] == [
         "served(c: Client) Whoever waits for the lock gets it."
     ]
-    assert found["fair behaviours"] == [
+    assert titles["fair behaviours"] == [
         "grant: weak fairness for each c",
         "nobody_keeps_it() Whoever holds the lock gives it back.",
     ]
@@ -74,9 +74,9 @@ def test_show_names_temporal_properties_with_their_parameters_and_what_is_fair(q
 def test_show_gives_the_constants_of_the_abstract_model(quorate, tmp_path):
     spec = tmp_path / "lamp.py"
     spec.write_text(SPEC)
-    found = sections(quorate("show", f"{spec}:Lamp").stdout)
-    assert found["refines"] == ["Switch(levels = bulbs - 1) by as_switch The lamp is its switch."]
-    assert found["fair behaviours"] == ["flip: strong fairness for each a, b"]
+    titles = sections(quorate("show", f"{spec}:Lamp").stdout)
+    assert titles["refines"] == ["Switch(levels = bulbs - 1) by as_switch The lamp is its switch."]
+    assert titles["fair behaviours"] == ["flip: strong fairness for each a, b"]
 
 
 def test_a_model_without_them_shows_none_of_these_sections(quorate, specs):

@@ -127,7 +127,7 @@ CHOICES = {"roles": 4}
 
 
 @pytest.fixture(params=WAYS)
-def way(request, tmp_path, monkeypatch):
+def style(request, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("auction.py").write_text(HEAD + WAYS[request.param] + PROPERTIES)
     yield request.param
@@ -148,44 +148,44 @@ def edit(old, new, file="auction.py", to="changed.py"):
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
-def test_both_engines_find_the_same_states(way, engine):
+def test_both_engines_find_the_same_states(style, engine):
     output = run(f"check auction.py --engine {engine} --no-larger-bounds --no-cache")
-    assert f" {STATES * CHOICES.get(way, 1)} states" in output.splitlines()[-1]
+    assert f" {STATES * CHOICES.get(style, 1)} states" in output.splitlines()[-1]
     edit(*FORGETS)
     assert "FAIL: nothing_is_forgotten is violated" in run(
         f"check changed.py --engine {engine} --property nothing_is_forgotten", 1
     )
 
 
-def test_the_unbounded_network(way):
+def test_the_unbounded_network(style):
     command = "-c nodes=3 --unbounded-network --property nothing_is_forgotten"
     assert "any  holds" in run(f"check auction.py {command}")
     edit(*FORGETS)
     run(f"check changed.py {command}", 1)
 
 
-def test_liveness(way):
+def test_liveness(style):
     run("check auction.py --property bids_spread --no-larger-bounds")
     edit("@fairness", "")
     assert "FAIL: bids_spread is" in run("check changed.py --property bids_spread", 1)
 
 
 @pytest.mark.parametrize("option", ["", "--any-size"])
-def test_proofs(way, option):
+def test_proofs(style, option):
     command = f"{option} --no-deadlock --property nothing_is_forgotten"
-    size = "any" if option or "Bidder" in WAYS[way] else "this"  # node classes try any size first
+    size = "any" if option or "Bidder" in WAYS[style] else "this"  # node classes try any size first
     assert f"proved for {size} size" in run(f"prove auction.py {command}").splitlines()[-1]
     edit(*FORGETS)
     run(f"prove changed.py {command}", 1)
 
 
-def test_diff_names_the_method(way):
+def test_diff_names_the_method(style):
     edit(*FORGETS)
     output = run("diff auction.py changed.py", 1)
-    assert re.search(r"changed: (.*)", output)[1] == ("Bidder.bid" if "Bidder" in WAYS[way] else "request")
+    assert re.search(r"changed: (.*)", output)[1] == ("Bidder.bid" if "Bidder" in WAYS[style] else "request")
 
 
-def test_rolling_upgrades(way):
+def test_rolling_upgrades(style):
     edit("return amount", "return (3 - amount) % 3")
     assert "a cluster that mixes both versions violates a property" in run(
         "diff auction.py changed.py --rolling", 1
@@ -195,30 +195,30 @@ def test_rolling_upgrades(way):
     assert re.search(r"nothing_is_invented( +\(?ok\)?){3}", output)
 
 
-def test_mutants(way):
+def test_mutants(style):
     output = CliRunner().invoke(group, ["mutate", "auction.py", "--verbose"]).output
     killed = re.search(r"^killed.*?\n(?=\n|\S)", output, re.DOTALL | re.MULTILINE)[0]
     assert "`best: Durable` → `best: Volatile`" in killed
-    assert ("Bidder.bid" if "Bidder" in WAYS[way] else "Auction.request") in killed
+    assert ("Bidder.bid" if "Bidder" in WAYS[style] else "Auction.request") in killed
     assert not re.search("System|undecided", output)
 
 
-def test_the_explorer(way):
+def test_the_explorer(style):
     stepper = Stepper(find("auction.py")())
-    for _ in range(2 if way == "roles" else 1):  # it first asks for an initial state
+    for _ in range(2 if style == "roles" else 1):  # it first asks for an initial state
         buttons = [button for button in stepper.children[2].children if not button.disabled]
         next((button for button in buttons if "amount=2" in button.description), buttons[0]).click()
     assert "best=2" in stepper.children[1].value
 
 
-def test_simulation(way):
+def test_simulation(style):
     assert (
         "invariants held in"
         in run("cluster simulate auction.py -c requests=9 --runs 3 --jobs 1").splitlines()[-1]
     )
 
 
-def test_sockets_and_their_journals(way):
+def test_sockets_and_their_journals(style):
     run("cluster init --service auction.py")
     edit("service =", "journal = true\nservice =", "cluster/cluster.toml", "cluster/cluster.toml")
     run("cluster start")

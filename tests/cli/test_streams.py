@@ -32,8 +32,8 @@ def test_what_a_spec_prints_does_not_corrupt_json(quorate, talkative, command):
     """The spec's output goes to standard error."""
     result = quorate(command, talkative, "--format", "json")
     assert json.loads(result.stdout)["spec"] == "counter"
-    for said in ("importing\n", "acting\n", "judging\n"):
-        assert said in result.stderr
+    for line in ("importing\n", "acting\n", "judging\n"):
+        assert line in result.stderr
 
 
 def test_what_a_spec_prints_is_not_in_a_replay(quorate, talkative, tmp_path):
@@ -76,7 +76,7 @@ def test_standard_output_is_restored_after_a_command(quorate, talkative):
 def test_a_full_disk_is_reported_in_one_line(command):
     """There is no traceback, and the exit code cannot be mistaken for a verdict."""
     with open("/dev/full", "w") as full:
-        done = subprocess.run(
+        result = subprocess.run(
             [*QUORATE, *command.split()],
             cwd=ROOT,
             stdout=full,
@@ -85,33 +85,33 @@ def test_a_full_disk_is_reported_in_one_line(command):
             check=False,
         )
     message = "standard output cannot be written: No space left on device"
-    assert done.stderr == f"error[call/cannot-write]: {message}\n"
-    assert done.returncode == 2
+    assert result.stderr == f"error[call/cannot-write]: {message}\n"
+    assert result.returncode == 2
 
 
 def test_a_closed_standard_output_is_reported_in_one_line():
     """A shell's `>&-` closes it like this."""
-    done = subprocess.run(
+    result = subprocess.run(
         ["sh", "-c", 'exec "$0" -m checker show two-phase-commit >&-', sys.executable],
         cwd=ROOT,
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.stderr == "error[call/cannot-write]: standard output cannot be written: it is closed\n"
-    assert done.returncode == 2
+    assert result.stderr == "error[call/cannot-write]: standard output cannot be written: it is closed\n"
+    assert result.returncode == 2
 
 
 def test_a_bare_checkout_without_click_says_what_to_install():
     """Without site-packages, no dependency is available."""
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-S", "-E", "-m", "checker", "list"],
         cwd=ROOT,
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.stderr.startswith("quorate needs attrs, click, psutil, rich: run `")
-    assert all(word in done.stderr for word in (sys.executable, "pip install", '"click>=', '"z3-solver>='))
-    assert done.stdout == ""
-    assert done.returncode == 2
+    assert result.stderr.startswith("quorate needs attrs, click, psutil, rich: run `")
+    assert all(word in result.stderr for word in (sys.executable, "pip install", '"click>=', '"z3-solver>='))
+    assert result.stdout == ""
+    assert result.returncode == 2

@@ -25,8 +25,8 @@ def check(tmp_path, monkeypatch, quorate):
     Path("limits.py").write_text("LIMIT = 2\n")
 
     def run(*options: object) -> tuple[bool, int]:
-        done = quorate("check", "spec.py", *options)
-        return CACHED in done.stdout, done.exit_code
+        result = quorate("check", "spec.py", *options)
+        return CACHED in result.stdout, result.exit_code
 
     return run
 
@@ -47,9 +47,9 @@ def test_a_repeated_check_is_cached(check, quorate):
 
 def test_a_violation_comes_back_with_its_counterexample(check, quorate):
     assert check("-c", "most=1") == (False, 1)
-    done = quorate("check", "spec.py", "-c", "most=1", "--trace", "trace.json")
-    assert (CACHED in done.stdout, done.exit_code) == (True, 1)
-    assert "counterexample of 1 step" in done.stdout
+    result = quorate("check", "spec.py", "-c", "most=1", "--trace", "trace.json")
+    assert (CACHED in result.stdout, result.exit_code) == (True, 1)
+    assert "counterexample of 1 step" in result.stdout
     quorate("check", "spec.py", "-c", "most=1", "--trace", "fresh.json", "--no-cache")
     assert Path("trace.json").read_text() == Path("fresh.json").read_text()
 
@@ -122,7 +122,7 @@ def test_a_damaged_or_exchanged_entry_is_ignored(check, tmp_path):
     (good,) = entries(tmp_path)
     whole = good.read_bytes()
     assert check("-c", "most=1") == (False, 1)
-    (bad,) = [one for one in entries(tmp_path) if one != good]
+    (bad,) = [entry for entry in entries(tmp_path) if entry != good]
     for damaged in (b"", whole[:-1], whole[:40] + b"x" + whole[41:], bad.read_bytes()):
         good.write_bytes(damaged)
         assert check() == (False, 0)

@@ -51,10 +51,10 @@ def _in_specs(specs: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(specs)
 
 
-def assert_verdict(done, exit_code: int, evidence: str) -> None:
+def assert_verdict(result, exit_code: int, evidence: str) -> None:
     """`output` interleaves both streams, so this also fails if anything follows on standard error."""
-    lines = done.output.splitlines()
-    assert done.exit_code == exit_code
+    lines = result.output.splitlines()
+    assert result.exit_code == exit_code
     assert [line for line in lines if re.match("PASS|FAIL|INCONCLUSIVE", line)] == lines[-1:]
     assert lines[-1].startswith(f"{WORDS[exit_code]}: ")
     assert evidence in lines[-1]
@@ -108,8 +108,8 @@ def test_a_short_report_keeps_bounds_and_warnings(quorate):
 
 
 def test_a_proof_says_that_liveness_was_not_attempted(quorate):
-    done = quorate("prove", "two-phase-commit", "-c", "rms=2")
-    assert_verdict(done, 3, "safety is proved; progress is not proved")
+    result = quorate("prove", "two-phase-commit", "-c", "rms=2")
+    assert_verdict(result, 3, "safety is proved; progress is not proved")
 
 
 @pytest.mark.parametrize(

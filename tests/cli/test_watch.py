@@ -70,14 +70,14 @@ def test_a_terminal_gets_a_live_table_of_the_obligations():
 
 def test_there_is_no_live_table_without_a_terminal():
     """A log gets its first progress line only after some seconds."""
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", PROOF],
         cwd=ROOT,
         capture_output=True,
         text=True,
         input="\n",
     )
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (result.returncode, result.stderr) == (0, "")
 
 
 SPEC = Path(__file__).parent / "specs" / "without_end.py"
@@ -86,12 +86,12 @@ SPEC = Path(__file__).parent / "specs" / "without_end.py"
 def test_ctrl_c_ends_an_action_that_does_not_return():
     """The report says where the spec was interrupted, and keeps the earlier results."""
     command = [sys.executable, "-c", PRESSED, "check", str(SPEC), "--format", "json"]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
-    assert "Press Ctrl-C again to quit immediately" in done.stderr
-    data = json.loads(done.stdout)
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    assert "Press Ctrl-C again to quit immediately" in result.stderr
+    data = json.loads(result.stdout)
     assert data["stopped"].startswith("interrupted in `walks` (without_end.py, line ")
     assert any("with s = State(at=3), steps = " in note for note in data["notes"])
-    assert done.returncode == 3
+    assert result.returncode == 3
 
 
 PRESSED = """
@@ -133,9 +133,9 @@ def test_a_module_whose_import_never_ends_is_named(tmp_path, quorate):
     """Importing a spec runs it."""
     file = tmp_path / "imports.py"
     file.write_text("there = 1\nwhile there:\n    there += 1\n")
-    done = quorate("check", file, "--timeout", "0.5")
-    assert done.exit_code == 3
-    assert "the time budget of 0.5 s ran out in the module (imports.py, line " in done.stderr
+    result = quorate("check", file, "--timeout", "0.5")
+    assert result.exit_code == 3
+    assert "the time budget of 0.5 s ran out in the module (imports.py, line " in result.stderr
 
 
 IN_C = """
@@ -155,9 +155,9 @@ def test_endless_c_code_is_killed_by_a_signal(tmp_path):
     file = tmp_path / "sums.py"
     file.write_text("from itertools import count\nsum(count())\n")
     command = [sys.executable, "-c", IN_C, "check", str(file), "--timeout", "0.3"]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)
-    assert done.returncode == -signal.SIGVTALRM
-    assert 'sums.py", line 2 in <module>' in done.stderr
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)
+    assert result.returncode == -signal.SIGVTALRM
+    assert 'sums.py", line 2 in <module>' in result.stderr
 
 
 def test_a_log_gets_lines_at_doubling_intervals(monkeypatch, capsys):

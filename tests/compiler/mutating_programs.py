@@ -237,36 +237,36 @@ SIMPLEST = {
 }
 
 
-def _expand(chance: random.Random, symbol: str, depth: int = 0) -> str:
+def _expand(rng: random.Random, symbol: str, depth: int = 0) -> str:
     alternatives = GRAMMAR[symbol].split(" ; ")
-    if depth > 0 and chance.random() < 0.25 * depth + 0.2:
+    if depth > 0 and rng.random() < 0.25 * depth + 0.2:
         alternatives = alternatives[: SIMPLEST.get(symbol)]
-    return re.sub(r"<(\w+)>", lambda name: _expand(chance, name[1], depth + 1), chance.choice(alternatives))
+    return re.sub(r"<(\w+)>", lambda name: _expand(rng, name[1], depth + 1), rng.choice(alternatives))
 
 
-def _block(chance: random.Random, count: int, depth: int, in_loop: bool) -> str:
+def _block(rng: random.Random, count: int, depth: int, in_loop: bool) -> str:
     lines = []
     for _ in range(count):
-        roll = chance.random()
+        roll = rng.random()
         if depth < 2 and roll < 0.28:
-            header = "while w < s.n + 1 and w < 3" if roll < 0.03 else _expand(chance, "header")
+            header = "while w < s.n + 1 and w < 3" if roll < 0.03 else _expand(rng, "header")
             body = "w += 1\n" * header.startswith("while")
-            body += _block(chance, chance.randint(1, 2), depth + 1, in_loop or not header.startswith("if"))
+            body += _block(rng, rng.randint(1, 2), depth + 1, in_loop or not header.startswith("if"))
             lines.append(f"{header}:\n{textwrap.indent(body, '    ')}")
-            if chance.random() < 0.3:
-                lines.append(f"else:\n{textwrap.indent(_block(chance, 1, depth + 1, in_loop), '    ')}")
+            if rng.random() < 0.3:
+                lines.append(f"else:\n{textwrap.indent(_block(rng, 1, depth + 1, in_loop), '    ')}")
         elif depth and roll > 0.88:
-            jump = chance.choice(["break", "continue", "return"] if in_loop else ["return"])
-            lines.append(f"if {_expand(chance, 'bool', 1)}:\n    {jump}\n")
+            jump = rng.choice(["break", "continue", "return"] if in_loop else ["return"])
+            lines.append(f"if {_expand(rng, 'bool', 1)}:\n    {jump}\n")
         else:
-            lines.append(_expand(chance, "simple") + "\n")
+            lines.append(_expand(rng, "simple") + "\n")
     return "".join(lines)
 
 
 def program(seed: int) -> str:
     """Return the body of an action."""
-    chance = random.Random(seed)
-    return OPENING + _block(chance, chance.randint(2, 4), 0, False) + ENDING
+    rng = random.Random(seed)
+    return OPENING + _block(rng, rng.randint(2, 4), 0, False) + ENDING
 
 
 def model_source(bodies: Iterable[str]) -> str:

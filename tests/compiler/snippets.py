@@ -17,7 +17,7 @@ from checker.compiler.ir.program import Program
 from checker.engine.declare import declare
 from checker.frontend.declared import Declaration
 from tests.compiler.ir.verifier import verify
-from tests.programs.oracles import sampled
+from tests.programs.oracles import sample_states
 
 PRELUDE = """
 from __future__ import annotations
@@ -173,7 +173,7 @@ TRIED = (
 )
 
 
-def loaded(text: str, folder: Path, name: str = "tried_spec") -> ModuleType:
+def load_source(text: str, folder: Path, name: str = "tried_spec") -> ModuleType:
     """Write source text to a file and import it."""
     file = folder / f"{name}.py"
     file.write_text(text, encoding="utf-8")
@@ -186,38 +186,38 @@ def loaded(text: str, folder: Path, name: str = "tried_spec") -> ModuleType:
     return module
 
 
-def declaration(function: str, folder: Path, more: str = "") -> Declaration:
-    """Declare a model with one method, `tried(self, s)`. The source in `more` goes before the model."""
+def declaration(function: str, folder: Path, extra: str = "") -> Declaration:
+    """Declare a model with one method, `tried(self, s)`. The source in `extra` goes before the model."""
     prelude, model = PRELUDE.split("@frozen\nclass Tried", 1)
-    text = prelude + textwrap.dedent(more) + "\n\n@frozen\nclass Tried" + model + TRIED
+    text = prelude + textwrap.dedent(extra) + "\n\n@frozen\nclass Tried" + model + TRIED
     text += textwrap.indent(textwrap.dedent(function).strip("\n"), "    ") + "\n"
-    return declare(loaded(text, folder).Tried())
+    return declare(load_source(text, folder).Tried())
 
 
-def compiled(function: str, folder: Path, more: str = "") -> Program:
+def compile_function(function: str, folder: Path, extra: str = "") -> Program:
     """The verified program of a model with one function."""
-    program = compile_model(declaration(function, folder, more))
+    program = compile_model(declaration(function, folder, extra))
     verify(program)
     return program
 
 
 def differences(function: str, folder: Path, states: int = 40, more: str = "") -> list[tuple[Any, Any, Any]]:
     """The states in which CPython and the compiled function differ, each with both results."""
-    return compared(declaration(function, folder, more), "Tried.tried", states)
+    return find_mismatches(declaration(function, folder, more), "Tried.tried", states)
 
 
-def compared(declared: Declaration, title: str, states: int) -> list[tuple[Any, Any, Any]]:
+def find_mismatches(declared: Declaration, title: str, states: int) -> list[tuple[Any, Any, Any]]:
     """The random states in which CPython and a compiled method differ, each with both results."""
     program = compile_model(declared)
     verify(program)
     run = Evaluator(program).function(next(f.name for f in program.functions if f.title == title))
     method = getattr(declared.model, title.partition(".")[2])
-    found = []
-    for state in sampled(declared, states):
+    mismatches = []
+    for state in sample_states(declared, states):
         expected, actual = _result(method, state), _result(run, state)
         if (expected, type(expected)) != (actual, type(actual)):
-            found.append((state, expected, actual))
-    return found
+            mismatches.append((state, expected, actual))
+    return mismatches
 
 
 def _result(function: Callable[..., Any], state: Any) -> Any:

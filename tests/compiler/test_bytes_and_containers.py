@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from checker.lang.errors import SpecError
-from tests.compiler.snippets import compiled, differences
+from tests.compiler.snippets import compile_function, differences
 
 MORE = """
 from collections.abc import Sequence
@@ -125,5 +125,5 @@ def test_the_result_is_that_of_cpython(body: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize("body", REFUSED)
 def test_anything_else_is_refused(body: str, tmp_path: Path) -> None:
     with pytest.raises(SpecError) as raised:
-        compiled(as_function(body), tmp_path, MORE)
+        compile_function(as_function(body), tmp_path, MORE)
     assert raised.value.problem.code == f"subset/{REFUSED[body]}"

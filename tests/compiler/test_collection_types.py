@@ -18,8 +18,8 @@ from checker.compiler.interpreter.stuck import Stuck
 from checker.engine.declare import declare
 from checker.lang.errors import SpecError
 from tests.compiler.ir.verifier import verify
-from tests.compiler.snippets import PRELUDE, compiled, differences, loaded
-from tests.programs.oracles import sampled
+from tests.compiler.snippets import PRELUDE, compile_function, differences, load_source
+from tests.programs.oracles import sample_states
 
 COLLECTIONS = [
     "s.log", "(s.n, s.m)", "()", "[s.n, s.m]", "[e for e in s.log]", "range(s.n)", "(0, 1, 2)", "reversed(s.log)",
@@ -54,40 +54,40 @@ MIXED = "x = {0} if s.flag else {1}\nreturn x == {1}"
 def answers(bodies: list[str], folder: Path) -> list[tuple[str, Any, Any]]:
     """The cases in which CPython and compiled code differ. Functions that the compiler refuses are skipped."""
     text = PRELUDE + "    @always\n    def holds(self, s: State) -> bool:\n        return True\n"
-    for place, body in enumerate(bodies):
+    for index, body in enumerate(bodies):
         text += (
-            f"\n    @lemma\n    def tried_{place}(self, s: State):\n" + textwrap.indent(body, " " * 8) + "\n"
+            f"\n    @lemma\n    def tried_{index}(self, s: State):\n" + textwrap.indent(body, " " * 8) + "\n"
         )
-    declared = declare(loaded(text, folder, "flavours").Tried())
-    states = sampled(declared, 6)
-    found = []
+    declared = declare(load_source(text, folder, "flavours").Tried())
+    states = sample_states(declared, 6)
+    mismatches = []
     for lemma, body in zip(declared.lemmas, bodies, strict=True):
-        expected = [_of_python(lemma.function, declared.model, state) for state in states]
+        expected = [_run_in_python(lemma.function, declared.model, state) for state in states]
         try:
-            answer = _compiled(declared, lemma.name)
+            answer = _compile_method(declared, lemma.name)
         except SpecError as refused:
             if refused.problem.code == "subset/not-understood" or not refused.problem.code.startswith(
                 "subset/"
             ):
-                found.append((body, expected, refused.problem.what))
+                mismatches.append((body, expected, refused.problem.what))
             continue
         actual = [answer(state) for state in states]
-        found += [
+        mismatches += [
             (body, a, b)
             for a, b in zip(expected, actual, strict=True)
             if b != "stuck" and (a, type(a)) != (b, type(b))
         ]
-    return found
+    return mismatches
 
 
-def _of_python(function: Any, model: Any, state: Any) -> Any:
+def _run_in_python(function: Any, model: Any, state: Any) -> Any:
     try:
         return function(model, state)
     except Exception:
         return "raises"
 
 
-def _compiled(declared: Any, name: str) -> Any:
+def _compile_method(declared: Any, name: str) -> Any:
     """Compile one function of a declared model on its own, and return a callable that interprets it."""
     from attrs import evolve
 
@@ -101,10 +101,10 @@ def _compiled(declared: Any, name: str) -> Any:
     state = Local("s", type=compiler.state)
     instance = specialise(compiler.unit, compiler._source(function), {"self": SELF, "s": state})
     assert instance is not None
-    made = instance.function
+    method = instance.function
     program = evolve(compiler.program(None), functions=tuple(compiler.unit.functions))
     verify(program)
-    run = Evaluator(program).function(made.name)
+    run = Evaluator(program).function(method.name)
 
     def answer(state: Any) -> Any:
         try:
@@ -181,6 +181,6 @@ def test_an_exception_in_the_compiler_is_reported_as_an_unsupported_construct(
 
     monkeypatch.setattr(compile_model, "EXPRESSIONS", {**compile_model.EXPRESSIONS, ast.BinOp: fails})
     with pytest.raises(SpecError) as caught:
-        compiled("def tried(self, s: State) -> int:\n    return s.n + 1", tmp_path)
+        compile_function("def tried(self, s: State) -> int:\n    return s.n + 1", tmp_path)
     assert caught.value.problem.code == "subset/not-understood"
     assert caught.value.problem.what == "the compiler does not understand `s.n + 1`"

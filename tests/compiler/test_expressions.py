@@ -145,8 +145,10 @@ COLLECTIONS = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize(("kind", "value"), [(k, v) for t in (SCALARS, COLLECTIONS) for k, v in t.items()])
-def test_expressions_agree_with_cpython(kind: str, value: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("type_name", "value"), [(k, v) for t in (SCALARS, COLLECTIONS) for k, v in t.items()]
+)
+def test_expressions_agree_with_cpython(type_name: str, value: str, tmp_path: Path) -> None:
     """The compiled expression gives the same results, and is stuck where CPython raises."""
-    function = f"def tried(self, s: State) -> {kind.strip()}:\n    return {value}"
+    function = f"def tried(self, s: State) -> {type_name.strip()}:\n    return {value}"
     assert differences(function, tmp_path) == []

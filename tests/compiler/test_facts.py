@@ -154,7 +154,7 @@ def declaration():
 @pytest.mark.parametrize("name", NAMES)
 def test_a_function_is_shown_pure_only_if_no_guard_can_fail(declaration, name, monkeypatch):
     monkeypatch.setattr(memo, "RUNS_BEFORE_LOADING", 10**9)
-    method = next(each for each in (*declaration.actions, *declaration.properties) if each.name == name)
+    method = next(member for member in (*declaration.actions, *declaration.properties) if member.name == name)
     is_shown = Facts(declaration).shows_pure(as_written(method.function))
     failures = 0
     for members, table, log in product([{0}, {0, 1}, {0, 1, 2}], [{}, {0: 1}, {0: 1, 2: 0}], [[], [1]]):

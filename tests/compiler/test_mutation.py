@@ -20,22 +20,22 @@ from checker.lang.errors import SpecError
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.compiler.mutating_programs import model_source, program
-from tests.compiler.snippets import loaded
+from tests.compiler.snippets import load_source
 
 
-def declared(bodies: list[str], folder: Path) -> Declaration:
-    return declare(loaded(model_source(bodies), folder, "programs").Programs())
+def declare_programs(bodies: list[str], folder: Path) -> Declaration:
+    return declare(load_source(model_source(bodies), folder, "programs").Programs())
 
 
 def outcomes(bodies: list[str], folder: Path, variants: int = 4) -> list[str]:
     """For each body: the code of its refusal, "stuck" if it is stuck where CPython is not, "raises", or "equal"."""
-    declaration = declared(bodies, folder)
+    declaration = declare_programs(bodies, folder)
     states = [declaration.initial[0].function(declaration.model, variant) for variant in range(variants)]
     results = []
     for action, body in zip(declaration.actions, bodies, strict=True):
-        alone = evolve(declaration, initial=(), actions=(action,), properties=())
+        isolated = evolve(declaration, initial=(), actions=(action,), properties=())
         try:
-            compiled = ModelCompiler(alone).program(None)
+            compiled = ModelCompiler(isolated).program(None)
         except SpecError as refusal:
             if refusal.problem.code == "subset/not-understood":
                 raise AssertionError(body) from refusal
@@ -207,7 +207,7 @@ def test_generated_programs_agree_with_cpython(seeds: range, tmp_path: Path) -> 
 def test_the_native_engine_agrees(tmp_path: Path) -> None:
     """Each program that never raises takes one step from each initial state."""
     bodies = [*EXACT, *map(program, range(1000, 1040))]
-    declaration = declared(bodies, tmp_path)
+    declaration = declare_programs(bodies, tmp_path)
     states = [declaration.initial[0].function(declaration.model, variant) for variant in range(4)]
     bodies = [
         f"if s.done:\n    return\ns.done = True\n{body}"
@@ -216,7 +216,7 @@ def test_the_native_engine_agrees(tmp_path: Path) -> None:
         and all(_attempt(Exception, action.function, declaration.model, state) != "fails" for state in states)
     ]
     assert len(bodies) > 30
-    model = loaded(model_source(bodies), tmp_path, "programs").Programs()
+    model = load_source(model_source(bodies), tmp_path, "programs").Programs()
     native, python = (check(model, engine=engine, deadlock=False) for engine in ("native", "python"))
     assert (native.engine, native.verdict, native.states) == (
         "native",
@@ -264,13 +264,13 @@ DICT = "dict[Index, Page] = {0: Page(2), 1: Page(0)}"
 def test_a_proof_knows_whether_an_alias_was_replaced(
     field: str, low: int, guard: str, exit_code: int, tmp_path: Path
 ) -> None:
-    model = loaded(PAGES.format(field=field, low=low, guard=guard), tmp_path).Pages()
+    model = load_source(PAGES.format(field=field, low=low, guard=guard), tmp_path).Pages()
     assert (prove(model).exit_code == 0) == (exit_code == 0)
     assert check(model, engine="python").exit_code == exit_code
 
 
 def test_consecutive_mutations_become_one_update(tmp_path: Path) -> None:
-    declaration = declared(["node = s.a\nnode.v += 1\ns.n = node.v\nnode.log.append(1)"], tmp_path)
+    declaration = declare_programs(["node = s.a\nnode.v += 1\ns.n = node.v\nnode.log.append(1)"], tmp_path)
     text = format_program(optimise(compile_model(evolve(declaration, initial=(), properties=()))))
     assert text.count("s with") == 1, text
 
@@ -282,7 +282,7 @@ def test_every_obstacle_is_reported_in_one_run(tmp_path: Path) -> None:
         "try:\n    s.n = s.n / 2\nexcept KeyError:\n    pass",
     ]
     with pytest.raises(SpecError) as caught:
-        compile_model(declared(bodies, tmp_path))
+        compile_model(declare_programs(bodies, tmp_path))
     problems = caught.value.problems
     assert [problem.code.removeprefix("subset/") for problem in problems] == [
         "call", "operator", "call", "statement", "operator",

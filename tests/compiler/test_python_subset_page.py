@@ -11,7 +11,7 @@ import pytest
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.lang.errors import SpecError
-from tests.compiler.snippets import compared, loaded
+from tests.compiler.snippets import find_mismatches, load_source
 
 PAGE = Path(__file__).resolve().parents[2] / "docs/python-subset.md"
 BLOCKS = re.findall(r"^```python\n(.*?)^```$", PAGE.read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
@@ -21,22 +21,22 @@ INSIDE = [block for block in BLOCKS if not block.startswith("#")]
 
 
 def name_of(block: str) -> str:
-    found = re.search(r"def (\w+)", block)
-    assert found is not None
-    return found.group(1)
+    result = re.search(r"def (\w+)", block)
+    assert result is not None
+    return result.group(1)
 
 
 def model(block: str, folder: Path) -> object:
     """The page's model with one more method, which a property calls."""
     name = name_of(block)
-    asked = f"@always\ndef asks(self, s: State) -> bool:\n    return self.{name}(s) == self.{name}(s)\n"
+    invariant = f"@always\ndef asks(self, s: State) -> bool:\n    return self.{name}(s) == self.{name}(s)\n"
     text = MODEL.replace("    action,\n", "    action,\n    always,\n")
-    return loaded(text + textwrap.indent(f"\n{block}\n{asked}", "    "), folder, "shop").Shop()
+    return load_source(text + textwrap.indent(f"\n{block}\n{invariant}", "    "), folder, "shop").Shop()
 
 
 @pytest.mark.parametrize("block", INSIDE, ids=name_of)
 def test_an_example_agrees_with_cpython(block: str, tmp_path: Path) -> None:
-    assert compared(declare(model(block, tmp_path)), f"Shop.{name_of(block)}", 60) == []
+    assert find_mismatches(declare(model(block, tmp_path)), f"Shop.{name_of(block)}", 60) == []
 
 
 @pytest.mark.parametrize("block", OUTSIDE, ids=name_of)

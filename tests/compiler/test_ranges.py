@@ -9,7 +9,7 @@ from checker.compiler.ir.nodes import INT
 from checker.compiler.ir.typing import join
 from checker.lang.types import FiniteType, IntType, NoneType, SeqType, SetType, TupleType, UnionType
 from checker.result.diagnostics import NoteCode
-from tests.compiler.snippets import loaded
+from tests.compiler.snippets import load_source
 
 WIDE, NARROW, LOW = IntType(1, 3), IntType(2, 3), IntType(1, 2)
 
@@ -105,7 +105,7 @@ def build_model(expressions: list[str], folder: Path, limit: int = 20) -> object
         f"\n    @action\n    def step_{number}(self, s: State, w: Wide, n: Narrow) -> None:\n        s.total = {text}\n"
         for number, text in enumerate(expressions)
     )
-    return loaded(f"LIMIT = {limit}\n" + SPEC + "".join(actions), folder).Ranges()
+    return load_source(f"LIMIT = {limit}\n" + SPEC + "".join(actions), folder).Ranges()
 
 
 def test_operands_of_different_ranges_stay_in_generated_code(tmp_path: Path) -> None:

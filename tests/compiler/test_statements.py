@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.compiler.snippets import compiled, differences
+from tests.compiler.snippets import compile_function, differences
 
 STATEMENTS = {
     "assignment": """
@@ -413,7 +413,9 @@ def test_consecutive_branches_compile_to_linear_size(tmp_path: Path) -> None:
     """The code after a branch is compiled once, however many paths reach it."""
     branch = "    if s.n > {0}:\n        if s.m == {0}:\n            return x + {0}\n        x = x + s.n\n"
     lines = "".join(branch.format(number) for number in range(20))
-    program = compiled(f"def tried(self, s: State) -> int:\n    x = 0\n{lines}    return x\n", tmp_path)
+    program = compile_function(
+        f"def tried(self, s: State) -> int:\n    x = 0\n{lines}    return x\n", tmp_path
+    )
     assert len(program.functions) <= 21
 
 
@@ -426,9 +428,9 @@ def test_statements_agree_with_cpython(function: str, tmp_path: Path) -> None:
 def test_a_choice_from_a_set_of_several_is_left_to_cpython(tmp_path: Path) -> None:
     """The compiled function returns the only member of a singleton, and is stuck on a larger set."""
     function = "def tried(self, s: State) -> Node:\n    return next(iter(s.nodes))"
-    found = differences(function, tmp_path)
-    assert {len(state.nodes) for state, _, _ in found} == {2}
-    assert {result for _, _, result in found} == {"stuck"}
+    mismatches = differences(function, tmp_path)
+    assert {len(state.nodes) for state, _, _ in mismatches} == {2}
+    assert {result for _, _, result in mismatches} == {"stuck"}
 
 
 ORDINARY_CODE = {

@@ -10,7 +10,7 @@ import pytest
 
 from checker.compiler.compile_model import compile_model
 from checker.lang.errors import Location, SpecError
-from tests.compiler.snippets import PRELUDE, compiled, declaration
+from tests.compiler.snippets import PRELUDE, compile_function, declaration
 
 STATEMENTS = {
     "read before assignment": ("y = x\nx = 1\nreturn y", "unassigned", "x"),
@@ -137,17 +137,17 @@ def caret(at: Location | None) -> str:
     return line[at.column - 1 : (at.end or at.column) - 1]
 
 
-def problem(function: str, folder: Path, more: str = "") -> tuple[str, str]:
+def problem(function: str, folder: Path, extra: str = "") -> tuple[str, str]:
     """The code of the error for a function, and the source text under its caret."""
-    declared = declaration(function, folder, more)
+    declared = declaration(function, folder, extra)
     linecache.checkcache()
     with pytest.raises(SpecError) as caught:
         compile_model(declared)
-    found = caught.value.problem
-    assert found.what
-    assert found.why
-    assert found.instead
-    return found.code, caret(found.at)
+    error = caught.value.problem
+    assert error.what
+    assert error.why
+    assert error.instead
+    return error.code, caret(error.at)
 
 
 @pytest.mark.parametrize(("text", "code", "where"), STATEMENTS.values(), ids=STATEMENTS)
@@ -159,8 +159,8 @@ def test_statements_outside_the_subset(text: str, code: str, where: str, tmp_pat
 
 @pytest.mark.parametrize(("text", "code", "where"), EXPRESSIONS.values(), ids=EXPRESSIONS)
 def test_expressions_outside_the_subset(text: str, code: str, where: str, tmp_path: Path) -> None:
-    found = problem(f"def tried(self, s: State):\n    return {text}", tmp_path)
-    assert (f"subset/{code}", where.strip("()")) == (found[0], found[1].strip("()"))
+    error = problem(f"def tried(self, s: State):\n    return {text}", tmp_path)
+    assert (f"subset/{code}", where.strip("()")) == (error[0], error[1].strip("()"))
 
 
 DEFINITIONS = {
@@ -205,10 +205,10 @@ DEFINITIONS = {
 }
 
 
-@pytest.mark.parametrize(("text", "more", "code", "where"), DEFINITIONS.values(), ids=DEFINITIONS)
-def test_definitions_outside_the_subset(text: str, more: str, code: str, where: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("text", "extra", "code", "where"), DEFINITIONS.values(), ids=DEFINITIONS)
+def test_definitions_outside_the_subset(text: str, extra: str, code: str, where: str, tmp_path: Path) -> None:
     """Only plain functions and plain records may be called."""
-    assert (f"subset/{code}", where) == problem(text, tmp_path, more)
+    assert (f"subset/{code}", where) == problem(text, tmp_path, extra)
 
 
 def test_the_nearest_name_is_suggested(tmp_path: Path) -> None:
@@ -244,4 +244,4 @@ def test_a_file_that_changed_since_it_was_imported_is_not_compiled(tmp_path: Pat
 def test_code_inside_the_subset_compiles(tmp_path: Path) -> None:
     """Control: the model around the snippets causes no error itself."""
     assert "Tried" in PRELUDE
-    assert compiled("def tried(self, s: State) -> int:\n    return s.n", tmp_path).name == "Tried"
+    assert compile_function("def tried(self, s: State) -> int:\n    return s.n", tmp_path).name == "Tried"

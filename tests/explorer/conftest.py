@@ -13,7 +13,7 @@ import pytest
 
 from checker.explorer.explorer import Explorer
 from checker.explorer.server import open_listener, server
-from tests.explorer.walks import explorer_of
+from tests.explorer.walks import make_explorer
 from tests.teaching.manual import write_example
 
 
@@ -44,19 +44,19 @@ def serve() -> Iterator[Callable[..., str]]:
     running: list[tuple[Any, threading.Thread, Explorer | None]] = []
 
     def serving(spec: str | None, *constants: str) -> str:
-        explorer = None if spec is None else explorer_of(spec, *constants)
+        explorer = None if spec is None else make_explorer(spec, *constants)
         listener = open_listener(0)
-        one = server(explorer, listener)
-        thread = threading.Thread(target=one.run, kwargs={"sockets": [listener]}, daemon=True)
+        http_server = server(explorer, listener)
+        thread = threading.Thread(target=http_server.run, kwargs={"sockets": [listener]}, daemon=True)
         thread.start()
-        running.append((one, thread, explorer))
+        running.append((http_server, thread, explorer))
         return f"http://localhost:{listener.getsockname()[1]}/"
 
     yield serving
-    for one, thread, explorer in running:
+    for instance, thread, explorer in running:
         if explorer is not None:
             explorer.end()
-        one.should_exit = True
+        instance.should_exit = True
         thread.join()
 
 

@@ -9,8 +9,8 @@ from checker.explorer.links import decode_link
 from checker.lang.errors import CallError
 from checker.library.discovery import find
 from tests.explorer.test_free_play import TAKEOVER, isolate, run
-from tests.explorer.test_search_and_compare import hunted
-from tests.explorer.walks import explorer_of, offered, step
+from tests.explorer.test_search_and_compare import wait_for_search
+from tests.explorer.walks import make_explorer, offered_steps, step
 
 WATCHERS = str(Path(__file__).parent / "specs" / "watchers.py")
 
@@ -33,16 +33,16 @@ def read_world(explorer, view):
 
 @pytest.mark.parametrize("spec", ["raft", "reference-raft"])
 def test_raft_commits_distinct_requests_in_one_term(spec):
-    explorer = explorer_of(spec, "nodes=3")
+    explorer = make_explorer(spec, "nodes=3")
     view = play(explorer, explorer.look({}), 50)
     leader = max(read_world(explorer, view).nodes.values(), key=lambda node: node.commit_index)
     assert leader.current_term == 1
     assert len({entry.command for entry in leader.log}) == len(leader.log) >= leader.commit_index > 2
-    assert explorer_of(spec, "nodes=3").look({"run": view["run"]}) == view
+    assert make_explorer(spec, "nodes=3").look({"run": view["run"]}) == view
 
 
 def test_crashes_exceed_the_type_of_their_constant():
-    explorer = explorer_of(TAKEOVER, "nodes=2")
+    explorer = make_explorer(TAKEOVER, "nodes=2")
     view = explorer.look({})
     for _ in range(12):
         view = crash(explorer, crash(explorer, view, "n2"), "n2")
@@ -50,7 +50,7 @@ def test_crashes_exceed_the_type_of_their_constant():
 
 
 def test_paxos_proposes_after_every_crash():
-    explorer = explorer_of("paxos-nodes")
+    explorer = make_explorer("paxos-nodes")
     view = run(explorer, explorer.look({}))
     for _ in range(3):
         view = run(explorer, crash(explorer, crash(explorer, view, "a1"), "a1"))
@@ -59,12 +59,12 @@ def test_paxos_proposes_after_every_crash():
 
 
 def test_a_constant_that_a_handler_reads_is_not_lifted():
-    lifted = explorer_of(WATCHERS).advance({})["about"]["lifted"]
+    lifted = make_explorer(WATCHERS).advance({})["about"]["lifted"]
     assert ("max_alarms" in lifted, "max_missed" in lifted) == (True, False)
 
 
 def test_a_constant_that_the_user_chose_stays():
-    explorer = explorer_of(TAKEOVER, "crashes=1")
+    explorer = make_explorer(TAKEOVER, "crashes=1")
     view = crash(explorer, explorer.look({}), "n1")
     with pytest.raises(CallError, match="does not let n2 crash"):
         crash(explorer, view, "n2")
@@ -77,7 +77,7 @@ def test_a_bound_of_zero_is_respected():
 
 
 def test_a_featured_trace_keeps_its_bounds_until_play_goes_on():
-    explorer = explorer_of("raft")
+    explorer = make_explorer("raft")
     view = explorer.look({"trace": "raft-partition"})
     assert (view["about"]["lifted"], view["scene"]["timers"]) == (None, [])
     longer = play(explorer, view, 1)
@@ -86,21 +86,21 @@ def test_a_featured_trace_keeps_its_bounds_until_play_goes_on():
 
 
 def test_a_step_beyond_a_bound_lifts_it():
-    explorer = explorer_of("raft")
+    explorer = make_explorer("raft")
     view = explorer.look({})
     for _ in range(2):
         view = explorer.look({"run": view["run"], "take": step(view, "n1", "election")})
-    beyond = next(each for each in offered(view) if each["bound"])
+    beyond = next(step for step in offered_steps(view) if step["bound"])
     assert explorer.look({"run": view["run"], "take": beyond["do"], "lift": True})["at"] == 3
 
 
 def test_the_timer_that_is_marked_fires_next():
-    explorer = explorer_of(TAKEOVER)
+    explorer = make_explorer(TAKEOVER)
     view, fired = isolate(explorer, play(explorer, explorer.look({}), 3), "n1"), 0
     while not (after := explorer.advance({"run": view["run"]})).get("stopped"):
         row = after["chart"]["rows"][-1]
         if row["from"] is None:
-            (timer,) = (each for each in view["scene"]["timers"] if each["next"])
+            (timer,) = (entry for entry in view["scene"]["timers"] if entry["next"])
             assert (row["at"], row["label"]) == (timer["node"], f"{timer['text']} timeout")
             fired += 1
         view = after
@@ -108,14 +108,14 @@ def test_the_timer_that_is_marked_fires_next():
 
 
 def test_a_request_is_sent_on_demand():
-    explorer = explorer_of("raft")
+    explorer = make_explorer("raft")
     view = play(explorer, explorer.look({}), 12)
     assert read_world(explorer, explorer.request({"run": view["run"]})).requests == 3
 
 
 def test_clients_pause_when_the_properties_are_slow(monkeypatch):
     monkeypatch.setattr("checker.explorer.scheduler.MAX_PROPERTY_S", -1)
-    explorer = explorer_of("raft")
+    explorer = make_explorer("raft")
     assert read_world(explorer, run(explorer, explorer.look({}))).requests == 2
 
 
@@ -129,15 +129,15 @@ def test_clients_pause_when_the_properties_are_slow(monkeypatch):
 )
 def test_a_search_has_small_bounds_again(monkeypatch, spec, steps, expected):
     monkeypatch.setattr("checker.explorer.background_search.BackgroundSearch.start", lambda _: None)
-    explorer = explorer_of(spec)
+    explorer = make_explorer(spec)
     explorer.hunt({"run": play(explorer, explorer.look({}), steps)["run"]})
     assert {name: getattr(explorer._hunt.model, name) for name in expected} == expected
 
 
 def test_a_violation_after_free_play_has_its_decisive_step_and_comparison():
-    explorer = explorer_of("paxos-nodes-forget-vote")
+    explorer = make_explorer("paxos-nodes-forget-vote")
     view = play(explorer, explorer.look({}), 12)
-    view = explorer.append({"run": view["run"], "steps": hunted(explorer, view)["steps"]})
+    view = explorer.append({"run": view["run"], "steps": wait_for_search(explorer, view)["steps"]})
     assert (view["parted"], view["verdict"]["status"]) == (None, "violated")
     assert any(row["late"] for row in view["chart"]["rows"])
     comparison = explorer.beside({"run": view["run"], "other": "paxos-nodes", "at": 3})
@@ -146,7 +146,7 @@ def test_a_violation_after_free_play_has_its_decisive_step_and_comparison():
 
 
 def test_free_play_lets_time_pass_and_shows_the_countdowns():
-    explorer = explorer_of(
+    explorer = make_explorer(
         f"{Path(__file__).parents[1] / 'lang' / 'test_time.py'}:Detector", "period=3", "patience=5"
     )
     view, countdowns = explorer.look({}), []

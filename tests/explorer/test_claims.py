@@ -11,13 +11,13 @@ from checker.lang.views import Cell, Role
 from checker.library.discovery import find
 from checker.teaching.traces import parse_steps
 from specs.consensus.pictures import draw_logs
-from tests.explorer.walks import explorer_of, walk
+from tests.explorer.walks import make_explorer, walk
 
 VARIANTS = Path(__file__).parent / "specs" / "variants.py"
 
 
 def compare(name, *constants):
-    explorer = explorer_of(f"{VARIANTS}:{name}", *constants)
+    explorer = make_explorer(f"{VARIANTS}:{name}", *constants)
     view = explorer.look({"run": explorer.link_of_property("small")})
     return view, explorer.beside({"run": view["run"], "other": view["about"]["correct"]})
 
@@ -52,12 +52,14 @@ def test_a_variant_of_constants_is_compared_with_the_librarys_defaults(spec):
 
 @pytest.mark.parametrize(("constant", "title"), [("floor=1", "Deadlock"), ("floor=0", "Stuck")])
 def test_a_self_loop_is_no_deadlock(constant, title):
-    assert walk(explorer_of(f"{VARIANTS}:Capped", constant), 3)["verdict"]["title"] == title
+    assert walk(make_explorer(f"{VARIANTS}:Capped", constant), 3)["verdict"]["title"] == title
 
 
 def test_the_caption_hook_also_describes_the_steps_of_processes():
     assert compare("EagerWorkers")[0]["scene"]["caption"] == "The value is too large."
-    assert walk(explorer_of(f"{VARIANTS}:Workers"), 1)["scene"]["caption"].startswith(("worker ", "logger "))
+    assert walk(make_explorer(f"{VARIANTS}:Workers"), 1)["scene"]["caption"].startswith(
+        ("worker ", "logger ")
+    )
 
 
 @pytest.mark.parametrize("text", ["worker: await step()", "worker: `await step()`"])

@@ -19,21 +19,21 @@ def quorate(*arguments: object) -> Result:
     return CliRunner().invoke(group, [str(a) for a in arguments], prog_name="quorate")
 
 
-def saved(file: Path) -> Any:
+def read_saved_page(file: Path) -> Any:
     """The data inside a saved page."""
-    found = re.search(r'<script type="application/json" id="saved">(.*?)</script>', file.read_text())
-    assert found is not None
-    return json.loads(found.group(1))
+    result = re.search(r'<script type="application/json" id="saved">(.*?)</script>', file.read_text())
+    assert result is not None
+    return json.loads(result.group(1))
 
 
 def test_a_counterexample_is_saved_as_a_self_contained_page(tmp_path: Path) -> None:
     page = tmp_path / "page.html"
-    done = quorate("explore", LETTERS, "--property", "somebody_is_calm", "--save", page)
-    assert done.exit_code == 0, done.output
+    result = quorate("explore", LETTERS, "--property", "somebody_is_calm", "--save", page)
+    assert result.exit_code == 0, result.output
     text = page.read_text()
     assert re.findall(r'(?:src|href)="(?!#)[^"]*"', text) == []
     assert "<img src=x" not in text
-    data = saved(page)
+    data = read_saved_page(page)
     assert [row["broken"] for row in data["common"]["chart"]["rows"]] == [[], [], ["somebody_is_calm"]]
     assert len(data["views"]) == 3
     assert "False since step 2" in data["views"][2]["reasons"]["somebody_is_calm"]["said"]
@@ -43,7 +43,7 @@ def test_a_counterexample_is_saved_as_a_self_contained_page(tmp_path: Path) -> N
 def test_a_saved_trace_is_shown_with_its_constants(tmp_path: Path, suffix: str) -> None:
     trace, page = tmp_path / f"trace{suffix}", tmp_path / "page.html"
     assert quorate("check", LETTERS, "-c", "readers=3", "--save-trace", trace).exit_code == 1
-    done = quorate(
+    result = quorate(
         "explore",
         LETTERS,
         "--load-trace",
@@ -52,32 +52,34 @@ def test_a_saved_trace_is_shown_with_its_constants(tmp_path: Path, suffix: str) 
         "--save",
         page,
     )
-    assert done.exit_code == 0, done.output
-    data = saved(page)
+    assert result.exit_code == 0, result.output
+    data = read_saved_page(page)
     assert len(data["views"]) == 4
-    assert {one["name"]: one["value"] for one in data["common"]["about"]["constants"]} == {"readers": "3"}
+    assert {constant["name"]: constant["value"] for constant in data["common"]["about"]["constants"]} == {
+        "readers": "3"
+    }
 
 
 def test_a_witness_trace_can_be_saved(tmp_path: Path) -> None:
     page = tmp_path / "page.html"
     assert quorate("explore", LETTERS, "--property", "somebody_is_cross", "--save", page).exit_code == 0
-    assert len(saved(page)["views"]) == 2
+    assert len(read_saved_page(page)["views"]) == 2
 
 
 def test_a_check_without_a_trace_reports_its_verdict(tmp_path: Path) -> None:
-    done = quorate(
+    result = quorate(
         "explore", "two-phase-commit", "--property", "consistency", "--save", tmp_path / "page.html"
     )
-    assert done.exit_code == 2
-    assert "explore/no-run" in done.output
-    assert "exhaustive" in done.output
+    assert result.exit_code == 2
+    assert "explore/no-run" in result.output
+    assert "exhaustive" in result.output
 
 
 def test_a_requested_port_that_is_in_use_is_an_error() -> None:
     with open_listener(0) as taken:
-        done = quorate("explore", LETTERS, "--no-open", "--port", taken.getsockname()[1])
-    assert done.exit_code == 2
-    assert "explore/port" in done.output
+        result = quorate("explore", LETTERS, "--no-open", "--port", taken.getsockname()[1])
+    assert result.exit_code == 2
+    assert "explore/port" in result.output
 
 
 def test_without_a_spec_the_start_page_is_served(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -87,9 +89,9 @@ def test_without_a_spec_the_start_page_is_served(monkeypatch: pytest.MonkeyPatch
 
 
 def test_a_spec_error_is_reported_in_the_terminal() -> None:
-    done = quorate("explore", "no-such-spec", "--no-open")
-    assert done.exit_code == 2
-    assert "call/unknown-spec" in done.output
+    result = quorate("explore", "no-such-spec", "--no-open")
+    assert result.exit_code == 2
+    assert "call/unknown-spec" in result.output
 
 
 FAULTY = """
@@ -123,6 +125,6 @@ class Faulty(Model[Count]):
 def test_a_faulty_initial_state_is_reported_as_in_a_check(begins: str, code: str, tmp_path: Path) -> None:
     (tmp_path / "faulty.py").write_text(FAULTY.format(begins=begins))
     for command in (["explore", "--save", tmp_path / "run.html"], ["check"]):
-        done = quorate(*command, tmp_path / "faulty.py")
-        assert done.exit_code == 2
-        assert f"error[{code}]" in done.output
+        result = quorate(*command, tmp_path / "faulty.py")
+        assert result.exit_code == 2
+        assert f"error[{code}]" in result.output

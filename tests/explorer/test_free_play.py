@@ -11,7 +11,7 @@ from checker.explorer.trace_conversion import load_featured
 from checker.lang.errors import CallError
 from tests.explorer.test_processes import ORDERS
 from tests.explorer.test_stage import FAULTS
-from tests.explorer.walks import COUNTS, LETTERS, explorer_of
+from tests.explorer.walks import COUNTS, LETTERS, make_explorer
 
 TAKEOVER = str(Path(__file__).parent / "specs" / "takeover.py")
 
@@ -34,7 +34,7 @@ def list_primaries(explorer, view):
 
 @pytest.fixture
 def settled():
-    explorer = explorer_of(TAKEOVER)
+    explorer = make_explorer(TAKEOVER)
     return explorer, run(explorer, explorer.look({}))
 
 
@@ -47,7 +47,7 @@ def test_a_partition_holds_messages_back_until_it_heals(settled):
     explorer, before = settled
     split = run(explorer, isolate(explorer, before, "n1"))
     assert list_primaries(explorer, split) == {"n1": 1, "n2": 2}
-    assert {(each["deliver"], each["waits"]) for each in split["steps"]["messages"]} == {
+    assert {(message["deliver"], message["waits"]) for message in split["steps"]["messages"]} == {
         (None, "the partition holds it back")
     }
     healed = run(explorer, isolate(explorer, split))
@@ -57,7 +57,7 @@ def test_a_partition_holds_messages_back_until_it_heals(settled):
     ]
     assert [scene["isolated"] for scene in scenes] == [[], ["n1"], []]
     # The steps are the model's own: they replay elsewhere, without the partitions.
-    replayed = explorer_of(TAKEOVER).look(
+    replayed = make_explorer(TAKEOVER).look(
         {"run": encode_link(evolve(decode_link(healed["run"]), partitions={}))}
     )
     assert (replayed["parted"], replayed["state"]) == (None, healed["state"])
@@ -78,22 +78,22 @@ def test_crashes_have_no_limit_and_only_the_lecturer_restarts_a_node(settled):
 
 
 def test_play_stops_at_a_violation_and_at_a_bound():
-    explorer = explorer_of(TAKEOVER)
+    explorer = make_explorer(TAKEOVER)
     view = run(explorer, isolate(explorer, explorer.look({}), "n1"))
     assert (view["at"], view["verdict"]["status"]) == (2, "violated")
-    explorer = explorer_of(TAKEOVER, "max_epoch=1")
+    explorer = make_explorer(TAKEOVER, "max_epoch=1")
     view = run(explorer, isolate(explorer, run(explorer, explorer.look({})), "n1"))
     assert "max_epoch" in view["verdict"]["bound"]
 
 
 def test_requests_come_before_timeouts():
-    explorer = explorer_of("two-phase-commit-sites")
+    explorer = make_explorer("two-phase-commit-sites")
     view = run(explorer, explorer.look({}))
     assert (view["verdict"]["title"], view["picture"][-1]["text"]) == ("Quiescent", "All have committed.")
 
 
 def test_processes_run_in_random_orders_without_faults():
-    explorer = explorer_of(ORDERS)
+    explorer = make_explorer(ORDERS)
     views = [run(explorer, explorer.look({}), seed) for seed in range(4)]
     assert len({view["run"] for view in views}) > 1
     assert not any(row["fault"] for view in views for row in view["chart"]["rows"])
@@ -101,13 +101,13 @@ def test_processes_run_in_random_orders_without_faults():
 
 def test_play_is_limited_in_length(monkeypatch):
     monkeypatch.setattr("checker.explorer.scheduler.MAX_STEPS", 2)
-    explorer = explorer_of(COUNTS)
+    explorer = make_explorer(COUNTS)
     view = run(explorer, explorer.look({}))
     assert (view["at"], view["verdict"]["title"]) == (1, "Stopped")
 
 
 def test_a_spec_of_actions_lists_its_last_action():
-    (function,) = explorer_of(LETTERS).advance({})["listing"]
+    (function,) = make_explorer(LETTERS).advance({})["listing"]
     assert function["lines"][0]["text"].startswith("def reads(")
 
 
@@ -126,11 +126,11 @@ def test_a_spec_of_actions_lists_its_last_action():
 )
 def test_a_fault_needs_a_node(spec, name, data):
     with pytest.raises(CallError):
-        getattr(explorer_of(spec), name)(data)
+        getattr(make_explorer(spec), name)(data)
 
 
 def test_the_featured_partition_holds_back_every_message_across_it():
-    explorer = explorer_of("raft")
+    explorer = make_explorer("raft")
     view = explorer.look({"trace": "raft-partition"})
     trace = decode_link(view["run"])
     assert list(trace.partitions.values()) == [("n1",), ()]

@@ -28,7 +28,7 @@ Serve = Callable[..., str]
 
 
 @pytest.fixture
-def opened(chromium: Any) -> Iterator[Callable[..., Page]]:
+def open_page(chromium: Any) -> Iterator[Callable[..., Page]]:
     """A function that opens pages offline. Any request to another host is an error."""
     contexts: list[Any] = []
     wrong: list[str] = []
@@ -63,7 +63,7 @@ def is_elsewhere(url: str) -> bool:
     return re.match(r"(http://localhost:\d+/|data:|file:)", url) is None
 
 
-def at_step(page: Page, number: int, of: int) -> None:
+def wait_for_step(page: Page, number: int, of: int) -> None:
     """Wait until the page shows a step of the trace."""
     page.locator("#bar span", has_text=re.compile(f"^step {number} of {of}$")).wait_for()
 
@@ -71,12 +71,12 @@ def at_step(page: Page, number: int, of: int) -> None:
 def press(page: Page, name: str, number: int) -> None:
     """Press the first button with a name, and wait for the step that it takes."""
     page.get_by_role("button", name=re.compile(name)).first.click()
-    at_step(page, number, number)
+    wait_for_step(page, number, number)
 
 
-def test_clicking_to_a_violation_and_sharing_its_link(serve: Serve, opened: Callable[..., Page]) -> None:
+def test_clicking_to_a_violation_and_sharing_its_link(serve: Serve, open_page: Callable[..., Page]) -> None:
     """A crash loses a vote, which gives two leaders in one term. The link is then opened on another server."""
-    page = opened(serve("raft-forgets-vote"))
+    page = open_page(serve("raft-forgets-vote"))
     press(page, "^n1: election timeout", 1)
     press(page, "^deliver RequestVote t1 from n1 to n2$", 2)
     press(page, "^deliver VoteReply t1 yes from n2 to n1$", 3)
@@ -90,14 +90,14 @@ def test_clicking_to_a_violation_and_sharing_its_link(serve: Serve, opened: Call
     light.click()
     page.locator(".reason", has_text="At most one leader can be elected in a given term.").wait_for()
 
-    other = opened(serve("raft-forgets-vote") + "#" + page.url.partition("#")[2])
-    at_step(other, 8, 8)
+    other = open_page(serve("raft-forgets-vote") + "#" + page.url.partition("#")[2])
+    wait_for_step(other, 8, 8)
     assert other.locator(".light.violated").count() == 1
     other.get_by_role("button", name="step 0, start").click()
-    at_step(other, 0, 8)
+    wait_for_step(other, 0, 8)
     assert other.locator(".light.violated").count() == 0
     other.reload()
-    at_step(other, 0, 8)
+    wait_for_step(other, 0, 8)
 
 
 @pytest.mark.parametrize(
@@ -105,32 +105,32 @@ def test_clicking_to_a_violation_and_sharing_its_link(serve: Serve, opened: Call
     [entry.id for entry in library()[0] if entry.variant_of is None],
 )
 def test_twenty_random_clicks_in_every_protocol_survive_a_reload(
-    spec: str, serve: Serve, opened: Callable[..., Page]
+    spec: str, serve: Serve, open_page: Callable[..., Page]
 ) -> None:
     """The test stops early if no step is enabled."""
-    page, random = opened(serve(spec), reduced_motion="reduce"), Random(spec)
+    page, random = open_page(serve(spec), reduced_motion="reduce"), Random(spec)
     steps = page.locator("#state button.step:not(.closed), #state button[data-key^='deliver ']")
     for number in range(1, 21):
         if not steps.count():
             break
         steps.nth(random.randrange(steps.count())).click()
-        at_step(page, number, number)
-    shown = page.locator("#state").inner_text(), page.locator("#lights").inner_text()
+        wait_for_step(page, number, number)
+    displayed = page.locator("#state").inner_text(), page.locator("#lights").inner_text()
     page.reload()
     open_drawer(page)
-    assert (page.locator("#state").inner_text(), page.locator("#lights").inner_text()) == shown
+    assert (page.locator("#state").inner_text(), page.locator("#lights").inner_text()) == displayed
 
 
-def test_figure_8_is_four_clicks_from_its_decisive_step(serve: Serve, opened: Callable[..., Page]) -> None:
+def test_figure_8_is_four_clicks_from_its_decisive_step(serve: Serve, open_page: Callable[..., Page]) -> None:
     """The decisive step is not marked until the user asks for it, because an exercise asks for that step."""
-    page = opened(serve("raft-commits-earlier-terms"))
+    page = open_page(serve("raft-commits-earlier-terms"))
     page.get_by_role("link", name="raft figure 8").click()
-    at_step(page, 0, 24)
+    wait_for_step(page, 0, 24)
     assert not page.locator("#drawer").is_visible()
     page.get_by_role("button", name="Controls").click()
     assert page.locator("#run button", has_text="decisive").count() == 0
     page.get_by_role("button", name="When was it too late?").click()
-    at_step(page, 18, 24)
+    wait_for_step(page, 18, 24)
     page.locator("#state", has_text="This is the decisive step.").wait_for()
     assert "counts replicas only of entries of its own term" in page.locator("#state .welcome").inner_text()
     assert page.locator("#run button", has_text="decisive").count() == 1
@@ -139,9 +139,9 @@ def test_figure_8_is_four_clicks_from_its_decisive_step(serve: Serve, opened: Ca
 
 
 def test_a_grey_step_leads_to_the_constant_that_rules_it_out(
-    serve: Serve, opened: Callable[..., Page]
+    serve: Serve, open_page: Callable[..., Page]
 ) -> None:
-    page = opened(serve("raft", "max_term=1"))
+    page = open_page(serve("raft", "max_term=1"))
     press(page, "^n1: election timeout", 1)
     page.locator("[aria-label='n1'] button.closed", has_text="max_term").first.click()
     field = page.locator("input[name=max_term]")
@@ -151,9 +151,9 @@ def test_a_grey_step_leads_to_the_constant_that_rules_it_out(
     page.locator("[aria-label='n1'] button:not(.closed)", has_text="election timeout").wait_for()
 
 
-def test_the_page_works_with_only_the_keyboard(serve: Serve, opened: Callable[..., Page]) -> None:
+def test_the_page_works_with_only_the_keyboard(serve: Serve, open_page: Callable[..., Page]) -> None:
     """Tab reaches the steps, Enter takes them, arrows move through the trace, and the focus stays on the cards."""
-    page = opened(serve(LETTERS))
+    page = open_page(serve(LETTERS))
 
     def tab_to(name: str) -> None:
         for _ in range(60):
@@ -167,57 +167,57 @@ def test_the_page_works_with_only_the_keyboard(serve: Serve, opened: Callable[..
 
     tab_to("r</b>1: reads")
     page.keyboard.press("Enter")
-    at_step(page, 1, 1)
+    wait_for_step(page, 1, 1)
     assert page.evaluate("document.activeElement.closest('.card') !== null")
     tab_to("r</b>2: reads")
     page.keyboard.press("Enter")
-    at_step(page, 2, 2)
+    wait_for_step(page, 2, 2)
     page.locator(".light.violated").wait_for()
     page.keyboard.press("ArrowLeft")
-    at_step(page, 1, 2)
+    wait_for_step(page, 1, 2)
     page.keyboard.press("Home")
-    at_step(page, 0, 2)
+    wait_for_step(page, 0, 2)
     page.keyboard.press("End")
-    at_step(page, 2, 2)
+    wait_for_step(page, 2, 2)
 
 
 @pytest.mark.parametrize("width", [320, 360])
-def test_on_a_phone_nothing_is_cut_off(serve: Serve, opened: Callable[..., Page], width: int) -> None:
+def test_on_a_phone_nothing_is_cut_off(serve: Serve, open_page: Callable[..., Page], width: int) -> None:
     """The page is as wide as the screen, and buttons are large enough for a finger."""
-    page = opened(serve("two-phase-commit-sites"), width, 640)
+    page = open_page(serve("two-phase-commit-sites"), width, 640)
     for number in range(1, 4):
         page.locator("#state .steps button:not(.closed)").first.tap()
-        at_step(page, number, number)
+        wait_for_step(page, number, number)
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     low = page.evaluate(
         "[...document.querySelectorAll('#state button')].filter((b) => b.getBoundingClientRect().height < 40).length"
     )
     assert low == 0
     page.get_by_role("button", name="one step back").tap()
-    at_step(page, 2, 3)
+    wait_for_step(page, 2, 3)
 
 
-def test_text_from_a_spec_is_not_interpreted_as_html(serve: Serve, opened: Callable[..., Page]) -> None:
+def test_text_from_a_spec_is_not_interpreted_as_html(serve: Serve, open_page: Callable[..., Page]) -> None:
     """A docstring that looks like markup is shown literally."""
-    page = opened(serve(LETTERS))
+    page = open_page(serve(LETTERS))
     assert "<img src=x" in page.locator("#caption").inner_text()
     assert page.locator("img").count() == 0
     assert "broken" not in page.title()
 
 
-def test_a_link_that_does_not_fit_says_where_and_why(serve: Serve, opened: Callable[..., Page]) -> None:
-    page = opened(serve("two-phase-commit"))
+def test_a_link_that_does_not_fit_says_where_and_why(serve: Serve, open_page: Callable[..., Page]) -> None:
+    page = open_page(serve("two-phase-commit"))
     press(page, "^rm3: rm prepares", 1)
-    other = opened(serve("two-phase-commit", "rms=2") + "#" + page.url.partition("#")[2])
-    told = other.locator("[role=alert]", has_text="The trace ends before step 1.")
-    told.wait_for()
-    assert "rm3" in told.inner_text()
+    other = open_page(serve("two-phase-commit", "rms=2") + "#" + page.url.partition("#")[2])
+    alert = other.locator("[role=alert]", has_text="The trace ends before step 1.")
+    alert.wait_for()
+    assert "rm3" in alert.inner_text()
 
 
 def test_a_search_extends_the_trace_and_the_correct_protocol_diverges_from_it(
-    serve: Serve, opened: Callable[..., Page]
+    serve: Serve, open_page: Callable[..., Page]
 ) -> None:
-    page = opened(serve("two-phase-commit-decides-early"))
+    page = open_page(serve("two-phase-commit-decides-early"))
     page.get_by_role("button", name="Can it still go wrong from here?").click()
     page.locator(".answer", has_text="Yes: after").wait_for()
     assert page.locator(".rows .broken").count() == 1
@@ -227,16 +227,16 @@ def test_a_search_extends_the_trace_and_the_correct_protocol_diverges_from_it(
 
 
 def test_a_saved_page_steps_through_its_trace_without_a_server(
-    opened: Callable[..., Page], tmp_path: Path
+    open_page: Callable[..., Page], tmp_path: Path
 ) -> None:
     file = tmp_path / "page.html"
-    given = ["explore", LETTERS, "--property", "somebody_is_calm", "--save", str(file)]
-    assert CliRunner().invoke(group, given, prog_name="quorate").exit_code == 0
-    page = opened(file.as_uri())
-    at_step(page, 0, 2)
+    command = ["explore", LETTERS, "--property", "somebody_is_calm", "--save", str(file)]
+    assert CliRunner().invoke(group, command, prog_name="quorate").exit_code == 0
+    page = open_page(file.as_uri())
+    wait_for_step(page, 0, 2)
     page.keyboard.press("ArrowRight")
     page.keyboard.press("ArrowRight")
-    at_step(page, 2, 2)
+    wait_for_step(page, 2, 2)
     page.locator(".light.violated").click()
     page.locator(".reason", has_text="False since step 2").wait_for()
     assert page.locator(".steps:visible").count() == 0

@@ -8,7 +8,7 @@ from checker.library.references import list_references
 from checker.teaching.exercise import read_exercise
 from checker.teaching.sheet import format_exercise
 from tests.explorer.test_stage import FAULTS, wait_for_step
-from tests.explorer.walks import explorer_of
+from tests.explorer.walks import make_explorer
 
 
 def play(explorer, steps):
@@ -19,14 +19,14 @@ def play(explorer, steps):
 
 
 def read_grid(view, index):
-    grid = [each for each in view["picture"] if each["view"] == "grid"][index]
+    grid = [element for element in view["picture"] if element["view"] == "grid"][index]
     cells = {row["heading"]["text"]: row["cells"] for row in grid["rows"]}
     return {node: dict(zip(grid["columns"], row, strict=True)) for node, row in cells.items()}
 
 
 @pytest.fixture(scope="module")
 def paxos():
-    explorer = explorer_of("multi-paxos")
+    explorer = make_explorer("multi-paxos")
     return explorer, play(explorer, 30)
 
 
@@ -101,8 +101,8 @@ class Chain(System[Link]):
 
 def test_five_ordered_nodes_open_and_no_field_is_mistaken_for_a_role_or_a_cursor(tmp_path):
     (tmp_path / "chain.py").write_text(CHAIN)
-    view = play(explorer_of(str(tmp_path / "chain.py")), 1)[-1]
-    roles = [(each["role"], each["tone"]) for each in view["picture"] if each["view"] == "role"]
+    view = play(make_explorer(str(tmp_path / "chain.py")), 1)[-1]
+    roles = [(element["role"], element["tone"]) for element in view["picture"] if element["view"] == "role"]
     assert roles == [("tail", "active"), *[("none", "plain")] * 4]
     assert [cell["text"] for cell in read_grid(view, 0)["n1"].values()] == ["yes"]
 
@@ -111,10 +111,10 @@ def test_only_a_new_trace_gets_three_nodes(tmp_path):
     def count_nodes(explorer, link=""):
         return len(explorer.look({"run": link})["state"]["cards"])
 
-    explorer = explorer_of("multi-paxos")
+    explorer = make_explorer("multi-paxos")
     assert decode_link(explorer.look({})["run"]).constants == {"nodes": "3"}
     assert count_nodes(explorer, encode_link(LinkedTrace())) == 2
-    assert count_nodes(explorer_of("multi-paxos", "nodes=2")) == 2
+    assert count_nodes(make_explorer("multi-paxos", "nodes=2")) == 2
     (tmp_path / "own.toml").write_text(
         'kind = "reach"\nlecture = "x"\ntitle = "x"\nquestion = "x"\nspec = "multi-paxos"\ngoal = "a_follower_learns"'
     )
@@ -125,9 +125,9 @@ def test_only_a_new_trace_gets_three_nodes(tmp_path):
 @pytest.mark.external
 @pytest.mark.parametrize("spec", [reference.spec for reference in list_references()])
 def test_free_play_of_a_reference_fits_on_a_projector(chromium, tmp_path, spec):
-    explorer = explorer_of(spec)
+    explorer = make_explorer(spec)
     views = play(explorer, 20)
-    assert not any(each.get("error") for view in views for each in view["picture"])
+    assert not any(element.get("error") for view in views for element in view["picture"])
     (tmp_path / "page.html").write_text(render_saved_page(explorer, views[-1]["run"]))
     page = chromium.new_page(viewport={"width": 1280, "height": 720}, reduced_motion="reduce")
     page.goto((tmp_path / "page.html").as_uri())

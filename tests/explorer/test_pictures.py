@@ -27,7 +27,7 @@ from checker.library.discovery import SPECS, find, library
 from checker.tools.replay.recorded import parse, read_trace
 from specs.transactions.two_phase_commit import State as CommitState
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.explorer.walks import explorer_of
+from tests.explorer.walks import make_explorer
 
 RUNS = sorted(file.name.removesuffix(".run.json") for file in (SPECS / "runs").glob("*.run.json"))
 
@@ -105,7 +105,7 @@ def test_a_library_model_is_drawn_and_described_in_plain_words(entry):
 def test_a_featured_trace_is_drawn_and_narrated_at_every_step(name):
     simulator, states, spec = follow(name)
     check_trace(simulator, states)
-    explorer = explorer_of(spec)
+    explorer = make_explorer(spec)
     narration = [explorer.look({"trace": name, "at": at})["scene"]["narration"] for at in range(len(states))]
     assert narration == [
         step["caption"] for step in json.loads((SPECS / "runs" / f"{name}.run.json").read_bytes())["steps"]
@@ -160,7 +160,7 @@ def test_sites_are_blocked_only_once_the_coordinator_is_down():
 
 
 def test_a_picture_adds_a_node_and_its_messages_to_the_stage():
-    explorer = explorer_of("two-phase-commit")
+    explorer = make_explorer("two-phase-commit")
     view = explorer.look({"take": ["rm_prepares", {"rm": "rm2"}]})
     assert view["scene"]["messages"] == []
     view = explorer.look({"run": view["run"], "take": ["tm_receives_prepared", {"rm": "rm2"}]})

@@ -9,14 +9,14 @@ from checker.explorer.saved import render_saved_page
 from checker.explorer.site_index import start_page
 from checker.explorer.trace_conversion import load_featured
 from tests.explorer.test_stage import FAULTS, wait_for_step
-from tests.explorer.walks import explorer_of
+from tests.explorer.walks import make_explorer
 from tests.unlowered import LOWERED, write
 
 ORDERS = str(Path(__file__).parent / "specs" / "orders.py")
 
 
 def record(spec, name):
-    explorer = explorer_of(spec)
+    explorer = make_explorer(spec)
     return record_trace(explorer, explorer.link_of_property(name))
 
 
@@ -66,9 +66,9 @@ class Writer(Model[State]):
 
 def test_the_card_of_a_service_leaves_out_its_internals(tmp_path):
     (tmp_path / "writer.py").write_text(WITH_SERVICES)
-    cards = explorer_of(str(tmp_path / "writer.py")).look({})["state"]["cards"]
+    cards = make_explorer(str(tmp_path / "writer.py")).look({})["state"]["cards"]
     fields = {
-        card["name"]: [each["name"] for each in card["fields"]] for card in cards if card.get("service")
+        card["name"]: [field["name"] for field in card["fields"]] for card in cards if card.get("service")
     }
     assert fields == {"table": ["rows", "false conflicts"], "store": ["data", "ttls"]}
 
@@ -81,7 +81,7 @@ def test_a_caller_never_gets_a_lost_reply():
 
 
 def test_calls_are_drawn_without_a_replay(monkeypatch):
-    explorer = explorer_of(ORDERS)
+    explorer = make_explorer(ORDERS)
     link = explorer.link_of_property("charged_once")
     monkeypatch.setattr(
         "checker.engine.coroutine_replay.replay.can_replay", lambda _: False
@@ -93,7 +93,7 @@ def test_calls_are_drawn_without_a_replay(monkeypatch):
 
 @pytest.mark.external
 def test_every_step_fits_on_a_projector(chromium, tmp_path):
-    explorer, file = explorer_of(ORDERS), tmp_path / "orders.html"
+    explorer, file = make_explorer(ORDERS), tmp_path / "orders.html"
     file.write_text(render_saved_page(explorer, explorer.link_of_property("charged_once")), encoding="utf-8")
     with chromium.new_page(viewport={"width": 1280, "height": 720}, reduced_motion="reduce") as page:
         page.goto(file.as_uri())
@@ -117,7 +117,7 @@ SPILLED = """() => [...document.querySelectorAll(".node :is(.name, .text, i)")].
 
 @pytest.mark.external
 def test_the_boxes_of_four_services_hold_their_text(chromium, tmp_path):
-    explorer, file = explorer_of(str(Path(ORDERS).with_name("refund.py"))), tmp_path / "refund.html"
+    explorer, file = make_explorer(str(Path(ORDERS).with_name("refund.py"))), tmp_path / "refund.html"
     file.write_text(render_saved_page(explorer, explorer.link_of_property("not_both")), encoding="utf-8")
     with chromium.new_page(viewport={"width": 1280, "height": 720}, reduced_motion="reduce") as page:
         page.goto(file.as_uri())

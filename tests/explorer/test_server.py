@@ -9,17 +9,17 @@ import httpx
 import pytest
 
 from checker.explorer.server import PAGE, application
-from tests.explorer.walks import LETTERS, explorer_of
+from tests.explorer.walks import LETTERS, make_explorer
 
 
 @pytest.fixture
 def client(serve: Callable[..., str]) -> Iterator[httpx.Client]:
     """A client of an explorer that runs on this machine."""
-    with httpx.Client(base_url=serve(LETTERS), trust_env=False) as made:
-        yield made
+    with httpx.Client(base_url=serve(LETTERS), trust_env=False) as client:
+        yield client
 
 
-def named(client: httpx.Client, host: str) -> dict[str, str]:
+def host_header(client: httpx.Client, host: str) -> dict[str, str]:
     """Build a Host header. PORT is replaced by the server's port, and NEXT by the one after it."""
     port = client.base_url.port or 0
     return {"Host": host.replace("NEXT", str(port + 1)).replace("PORT", str(port))}
@@ -39,19 +39,19 @@ def test_every_file_of_the_page_is_served_and_loads_nothing_from_elsewhere(clien
 )
 def test_a_request_for_another_host_is_refused(client: httpx.Client, host: str) -> None:
     """This prevents DNS rebinding, where another site points its own name at this machine."""
-    assert client.get("/", headers=named(client, host)).status_code == 421
-    assert client.post("/ask/look", json={}, headers=named(client, host)).status_code == 421
+    assert client.get("/", headers=host_header(client, host)).status_code == 421
+    assert client.post("/ask/look", json={}, headers=host_header(client, host)).status_code == 421
 
 
 @pytest.mark.parametrize("host", ["localhost:PORT", "127.0.0.1:PORT", "LOCALHOST:PORT"])
 def test_local_host_names_are_accepted(client: httpx.Client, host: str) -> None:
-    assert client.get("/", headers=named(client, host)).status_code == 200
+    assert client.get("/", headers=host_header(client, host)).status_code == 200
 
 
 @pytest.mark.parametrize(("port", "host"), [(80, "localhost"), (80, "127.0.0.1"), (8080, "localhost:8080")])
 def test_the_host_header_may_omit_port_80(port: int, host: str) -> None:
     """The test opens no socket, because on many systems only root may use port 80."""
-    app = httpx.ASGITransport(application(explorer_of(LETTERS), port))
+    app = httpx.ASGITransport(application(make_explorer(LETTERS), port))
 
     async def answered() -> int:
         async with httpx.AsyncClient(transport=app, base_url=f"http://{host}") as client:

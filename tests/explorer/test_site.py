@@ -123,12 +123,12 @@ def test_the_archive_contains_only_the_sources_that_the_page_needs(site: Path) -
 
 @pytest.mark.external
 def test_every_file_that_a_page_refers_to_exists(site: Path) -> None:
-    named = set()
+    names = set()
     for file in site.iterdir():
         if file.suffix == ".html":
-            named |= set(re.findall(r'(?:src|href)="([^"#?]+)', file.read_text()))
+            names |= set(re.findall(r'(?:src|href)="([^"#?]+)', file.read_text()))
         if file.suffix == ".js":
-            named |= set(
+            names |= set(
                 re.findall(r'(?:\} from |"recordings": |new URL\(|new Worker\()"([^"]+)"', file.read_text())
             )
     assert {
@@ -137,8 +137,8 @@ def test_every_file_that_a_page_refers_to_exists(site: Path) -> None:
         "worker.js",
         "quorate.zip",
         "./pyodide/pyodide.mjs",
-    } <= named
-    assert [name for name in named if not (site / name).exists()] == []
+    } <= names
+    assert [name for name in names if not (site / name).exists()] == []
 
 
 @pytest.mark.external
@@ -166,13 +166,13 @@ def test_a_check_gives_the_same_result_as_the_command(ask: Ask) -> None:
     assert result["good"]
     assert result["said"] == "Every property holds: 288 states in 80 orbits."
     assert result["states"] == 80
-    assert {one["name"]: one["state"] for one in result["properties"]}["termination"] == "holds"
+    assert {prop["name"]: prop["state"] for prop in result["properties"]}["termination"] == "holds"
 
 
 @pytest.mark.external
 def test_a_counterexample_of_a_broken_variant_can_be_shown(ask: Ask) -> None:
     spec = "two-phase-commit-decides-early"
-    broken = next(one for one in ask("check", spec)["properties"] if one["state"] == "violated")
+    broken = next(prop for prop in ask("check", spec)["properties"] if prop["state"] == "violated")
     view = ask("look", spec, run=broken["run"])
     assert view["at"] == broken["steps"]
     assert {light["name"]: light["state"] for light in view["lights"]}[broken["name"]] == "violated"
@@ -192,7 +192,7 @@ def test_an_edited_source_is_checked_and_can_be_reverted(ask: Ask) -> None:
     assert ask("change", texts={source["name"]: changed}) == {}
     result = ask("check")
     assert result["bad"]
-    broken = next(one for one in result["properties"] if one["run"] and one["state"] == "violated")
+    broken = next(prop for prop in result["properties"] if prop["run"] and prop["state"] == "violated")
     assert ask("look", run=broken["run"])["at"] == broken["steps"]
     assert ask("sources")["files"][0] == source
     assert ask("change", texts={}) == {}
@@ -212,9 +212,9 @@ def test_an_edited_protocol_gets_no_narration(ask: Ask) -> None:
 def test_a_mistake_in_a_source_is_located(ask: Ask) -> None:
     name = ask("sources")["files"][0]["name"]
     try:
-        told = ask("change", texts={name: "import attrs\nclass Broken(:\n"})["error"]
-        assert told["at"] == {"file": name, "line": 2}
-        assert "is not Python" in told["what"]
+        response = ask("change", texts={name: "import attrs\nclass Broken(:\n"})["error"]
+        assert response["at"] == {"file": name, "line": 2}
+        assert "is not Python" in response["what"]
     finally:
         assert ask("change", texts={}) == {}
 
@@ -247,7 +247,7 @@ def grade(ask: Ask, name: str, text: str) -> Any:
 @pytest.mark.external
 @pytest.mark.parametrize(
     "exercise",
-    [pytest.param(each, id=each.id) for each in course() if each.kind != "lab"],
+    [pytest.param(exercise, id=exercise.id) for exercise in course() if exercise.kind != "lab"],
 )
 def test_exercises_are_graded(ask: Ask, exercise: Exercise) -> None:
     for text, right in ((exercise.solution, True), (exercise.wrong[0][0], False)):
@@ -277,7 +277,7 @@ def test_no_file_has_an_answer_or_a_lecturers_hidden_check(site: Path) -> None:
     handouts = {
         Path(n).stem: tomllib.loads(data.decode()) for n, data in archive.items() if n.endswith(".toml")
     }
-    assert set(handouts) == {"late-update", *(each.id for each in course() if each.kind != "lab")}
+    assert set(handouts) == {"late-update", *(exercise.id for exercise in course() if exercise.kind != "lab")}
     assert all({"solution", "right", "wrong"}.isdisjoint(table) for table in handouts.values())
     assert "hidden_sizes" not in handouts["late-update"]
     contents = [*archive.values(), *(file.read_bytes() for file in site.rglob("*.*"))]
@@ -337,8 +337,8 @@ def include(tmp_path, monkeypatch):
             f"--include={demo}",
             f"--pyodide={copy_of_pyodide(tmp_path / 'p')}",
         ]
-        done = quorate("explore", "--site", tmp_path / "site", *options)
-        return done.exit_code, " ".join(done.output.split())
+        result = quorate("explore", "--site", tmp_path / "site", *options)
+        return result.exit_code, " ".join(result.output.split())
 
     return build
 
@@ -402,24 +402,24 @@ def test_the_site_has_a_package_from_another_folder_and_a_lazy_import_but_none_o
 def test_an_include_that_would_be_lost_is_refused(tmp_path: Path, names: list[str], message: str) -> None:
     write_example(tmp_path / "a")
     write_example(tmp_path / "b")
-    done = quorate(
+    result = quorate(
         "explore", "--site", tmp_path / "site", *(f"--include={tmp_path / name}" for name in names)
     )
-    assert (done.exit_code, message in " ".join(done.output.split())) == (2, True)
+    assert (result.exit_code, message in " ".join(result.output.split())) == (2, True)
 
 
 def test_without_pyodide_a_message_says_how_to_get_it(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setenv("PATH", "")
     monkeypatch.setenv("QUORATE_NPM_CACHE", str(tmp_path / "cache"))
-    done = quorate("explore", "--site", tmp_path / "site")
-    assert done.exit_code == 2
-    assert f"npm pack pyodide@{PYODIDE_VERSION}" in " ".join(done.output.split())
+    result = quorate("explore", "--site", tmp_path / "site")
+    assert result.exit_code == 2
+    assert f"npm pack pyodide@{PYODIDE_VERSION}" in " ".join(result.output.split())
     assert not (tmp_path / "site").exists()
 
 
 def test_a_folder_without_the_right_pyodide_is_refused(tmp_path: Path) -> None:
-    done = quorate("explore", "--site", tmp_path / "site", "--pyodide", tmp_path)
-    assert (done.exit_code, "`pyodide.mjs` is missing" in " ".join(done.output.split())) == (2, True)
+    result = quorate("explore", "--site", tmp_path / "site", "--pyodide", tmp_path)
+    assert (result.exit_code, "`pyodide.mjs` is missing" in " ".join(result.output.split())) == (2, True)
     old = copy_of_pyodide(tmp_path / "old", "0.26.1")
     assert "0.26.1" in quorate("explore", "--site", tmp_path / "site", "--pyodide", old).output
 
@@ -430,13 +430,13 @@ def test_other_files_are_not_overwritten(tmp_path: Path, name: str) -> None:
     folder = tmp_path / "mine"
     folder.mkdir()
     (folder / name).write_text("mine")
-    done = quorate("explore", "--site", folder, "--pyodide", python)
-    assert done.exit_code == 2
+    result = quorate("explore", "--site", folder, "--pyodide", python)
+    assert result.exit_code == 2
     assert [file.read_text() for file in folder.iterdir()] == ["mine"]
 
 
-@pytest.mark.parametrize("given", [("raft", "--site", "site"), ("--save", "page.html")])
-def test_a_site_takes_no_spec_and_a_saved_page_needs_one(given: tuple[str, ...]) -> None:
-    done = quorate("explore", *given)
-    assert done.exit_code == 2
-    assert "SPEC" in done.output
+@pytest.mark.parametrize("arguments", [("raft", "--site", "site"), ("--save", "page.html")])
+def test_a_site_takes_no_spec_and_a_saved_page_needs_one(arguments: tuple[str, ...]) -> None:
+    result = quorate("explore", *arguments)
+    assert result.exit_code == 2
+    assert "SPEC" in result.output

@@ -42,17 +42,19 @@ def address(site: Path) -> Iterator[str]:
 @pytest.fixture
 def page(chromium: Any, address: str) -> Iterator[Any]:
     """A page that must not contact another host or raise an error."""
-    made = chromium.new_page(viewport={"width": 1280, "height": 720})
-    made.set_default_timeout(PATIENCE_MS)
+    page = chromium.new_page(viewport={"width": 1280, "height": 720})
+    page.set_default_timeout(PATIENCE_MS)
     wrong: list[str] = []
-    made.on(
+    page.on(
         "request",
-        lambda one: None if one.url.startswith((address, "data:", "file:")) else wrong.append(one.url),
+        lambda request: (
+            None if request.url.startswith((address, "data:", "file:")) else wrong.append(request.url)
+        ),
     )
-    made.on("pageerror", lambda error: wrong.append(str(error)))
-    made.on("console", lambda message: wrong.append(message.text) if message.type == "error" else None)
-    yield made
-    made.close()
+    page.on("pageerror", lambda error: wrong.append(str(error)))
+    page.on("console", lambda message: wrong.append(message.text) if message.type == "error" else None)
+    yield page
+    page.close()
     assert wrong == []
 
 

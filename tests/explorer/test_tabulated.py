@@ -32,8 +32,8 @@ def test_counterexample(tmp_path: Path, edits: Edits) -> None:
     assert explorer.refused({"run": link, "at": 1}) is not None
 
 
-@pytest.mark.parametrize(("edits", "found"), [((), True), (LEARNS, True), ([FIXED], False)])
-def test_search_starts_in_the_state_on_the_page(tmp_path: Path, edits: Edits, found: bool) -> None:
+@pytest.mark.parametrize(("edits", "is_found"), [((), True), (LEARNS, True), ([FIXED], False)])
+def test_search_starts_in_the_state_on_the_page(tmp_path: Path, edits: Edits, is_found: bool) -> None:
     explorer = open_explorer(tmp_path / "spec.py", *edits)
     first = explorer.look({})
     simulator, (state,) = explorer.states(first["run"])
@@ -41,10 +41,10 @@ def test_search_starts_in_the_state_on_the_page(tmp_path: Path, edits: Edits, fo
         "run"
     ]
     answer = explorer.hunt({"run": link})["answer"]
-    assert answer["found"] is found
+    assert answer["found"] is is_found
     view = explorer.append({"run": link, "steps": json.loads(json.dumps(answer.get("steps", [])))})
     assert view["parted"] is None
-    assert (view["verdict"]["status"] == "violated") is found
+    assert (view["verdict"]["status"] == "violated") is is_found
 
 
 @pytest.mark.parametrize("edit", [('"v1"', '"v2"'), LOWERED])

@@ -18,12 +18,12 @@ COUNTS = str(Path(__file__).parent / "specs" / "counts.py")
 """A spec with a boundary."""
 
 
-def explorer_of(spec: str, *constants: str) -> Explorer:
+def make_explorer(spec: str, *constants: str) -> Explorer:
     """An explorer as the command makes it."""
     return Explorer(spec, find(spec), constants)
 
 
-def offered(view: dict[str, Any]) -> Iterator[dict[str, Any]]:
+def offered_steps(view: dict[str, Any]) -> Iterator[dict[str, Any]]:
     """Every step that the page has a button for."""
     steps = view["steps"]
     yield from steps["others"]
@@ -35,7 +35,7 @@ def offered(view: dict[str, Any]) -> Iterator[dict[str, Any]]:
 
 def possible(view: dict[str, Any]) -> list[dict[str, Any]]:
     """Return the steps that are within the bounds and change the state."""
-    return [step for step in offered(view) if not step["bound"] and not step["idle"]]
+    return [step for step in offered_steps(view) if not step["bound"] and not step["idle"]]
 
 
 def walk(explorer: Explorer, steps: int, seed: int = 0) -> dict[str, Any]:
@@ -43,13 +43,13 @@ def walk(explorer: Explorer, steps: int, seed: int = 0) -> dict[str, Any]:
     random = Random(seed)
     view = explorer.look({})
     for _ in range(steps):
-        found = possible(view)
-        if not found:
+        result = possible(view)
+        if not result:
             break
-        view = explorer.look({"run": view["run"], "at": view["at"], "take": random.choice(found)["do"]})
+        view = explorer.look({"run": view["run"], "at": view["at"], "take": random.choice(result)["do"]})
     return view
 
 
 def step(view: dict[str, Any], lane: str, label: str) -> Any:
     """Return the first step on a lane's card whose label contains the given text."""
-    return next(one["do"] for one in view["steps"]["cards"][lane] if label in one["label"])
+    return next(card["do"] for card in view["steps"]["cards"][lane] if label in card["label"])

@@ -49,7 +49,7 @@ def read_back(write: str) -> str:
     return "".join(f"{call}\n{call.replace('invoke', 'ok')}\n" for call in calls)
 
 
-def nested(levels: int) -> str:
+def nested_lists(levels: int) -> str:
     return "[" * levels + "]" * levels
 
 
@@ -79,8 +79,8 @@ def test_lines_at_the_limit_are_read(monkeypatch: pytest.MonkeyPatch) -> None:
     [
         ("9" * 4001, "4,000 digits"),
         ("-" + "9" * 5000, "4,000 digits"),
-        (nested(101), "100 levels"),
-        (nested(100_000), "100 levels"),
+        (nested_lists(101), "100 levels"),
+        (nested_lists(100_000), "100 levels"),
     ],
     ids=["4001 digits", "5000 digits", "deep", "very deep"],
 )
@@ -98,7 +98,7 @@ def test_the_digits_of_other_bases_count_as_decimal(value: str, tmp_path: Path) 
 
 
 @pytest.mark.parametrize("template", [JSON_EVENT, EDN_EVENT], ids=["json", "edn"])
-@pytest.mark.parametrize("value", ["9" * 4000, nested(99)], ids=["digits", "depth"])
+@pytest.mark.parametrize("value", ["9" * 4000, nested_lists(99)], ids=["digits", "depth"])
 def test_a_value_at_the_limit_is_accepted(template: str, value: str, tmp_path: Path) -> None:
     assert run(tmp_path, HISTORY, read_back(template % value)).exit_code == 0
 
@@ -131,8 +131,8 @@ def test_a_huge_constant_in_a_file_is_refused(
     [
         ("a = " + "9" * 5000, "4,000 digits"),
         ("a = 0x" + "f" * 5000, "4,000 digits"),
-        ("a = " + nested(101), "100 levels"),
-        ("a = " + nested(5000), "100 levels"),
+        ("a = " + nested_lists(101), "100 levels"),
+        ("a = " + nested_lists(5000), "100 levels"),
         ("a" + '."b c"' * 100_000 + " = 1", "100 parts"),
         ("#" * (5 << 20), "4 MiB"),
     ],
@@ -155,12 +155,12 @@ def test_commands_apply_the_limits_of_toml(
     file: str, command: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    Path(file).write_text("a = " + nested(5000))
+    Path(file).write_text("a = " + nested_lists(5000))
     result = CliRunner().invoke(group, command)
     assert (result.exit_code, "100 levels" in result.stderr) == (2, True)
 
 
-def zipped(method: int) -> Callable[[bytes], bytes]:
+def make_zip(method: int) -> Callable[[bytes], bytes]:
     def pack(content: bytes) -> bytes:
         archive = BytesIO()
         with zipfile.ZipFile(archive, "w", method) as writer:
@@ -174,8 +174,8 @@ PACKERS = {
     "gzip": gzip.compress,
     "bzip2": bz2.compress,
     "xz": lambda content: lzma.compress(content, preset=0),
-    "zip": zipped(zipfile.ZIP_DEFLATED),
-    "zip with bzip2": zipped(zipfile.ZIP_BZIP2),
+    "zip": make_zip(zipfile.ZIP_DEFLATED),
+    "zip with bzip2": make_zip(zipfile.ZIP_BZIP2),
     "gzip twice": lambda content: gzip.compress(gzip.compress(content, 0)),
 }
 

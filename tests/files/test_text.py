@@ -16,7 +16,7 @@ from checker.files.text import Undecodable, decode, read_text
 from checker.lang.errors import CallError
 
 
-def zipped(**files: str) -> bytes:
+def make_zip(**files: str) -> bytes:
     content = BytesIO()
     with ZipFile(content, "w") as archive:
         for name, text in files.items():
@@ -24,7 +24,7 @@ def zipped(**files: str) -> bytes:
     return content.getvalue()
 
 
-def tarred(text: str) -> bytes:
+def make_tar(text: str) -> bytes:
     content = BytesIO()
     with tarfile.open(fileobj=content, mode="w:gz") as archive:
         entry = tarfile.TarInfo("store/h.edn")
@@ -51,9 +51,9 @@ TEXT = '{"value": "größer"}\n{"value": "日本"}\n'
         gzip.compress(TEXT.encode()),
         bz2.compress(TEXT.encode("utf-16")),
         lzma.compress(TEXT.encode()),
-        zipped(store__h=TEXT, store__=""),
-        gzip.compress(zipped(h=TEXT)),
-        tarred(TEXT),
+        make_zip(store__h=TEXT, store__=""),
+        gzip.compress(make_zip(h=TEXT)),
+        make_tar(TEXT),
     ],
 )
 def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, content: bytes) -> None:
@@ -70,8 +70,8 @@ def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, content: bytes)
         (gzip.compress(TEXT.encode())[:-9], "ended before"),
         (b"\x1f\x8b\x01no gzip", "Unknown compression method"),
         (b"PK\x03\x04no zip", "a ZIP archive that cannot be unpacked"),
-        (zipped(a=TEXT, b=TEXT), "an archive of 2 files: `a`, `b`"),
-        (zipped(**{"xl__workbook.xml": "", "a": ""}), "Excel workbook. Save the sheet as CSV"),
+        (make_zip(a=TEXT, b=TEXT), "an archive of 2 files: `a`, `b`"),
+        (make_zip(**{"xl__workbook.xml": "", "a": ""}), "Excel workbook. Save the sheet as CSV"),
         (b"%PDF-1.7 \xff", "a PDF document"),
         (b"JEPSEN\x00\x00", "history.edn"),
         (b"ab\x00\x01\xff", "not a text file"),
@@ -99,7 +99,7 @@ def test_an_undecodable_byte_is_reported_with_its_line_and_column() -> None:
     assert (refused.value.line, refused.value.column) == (2, 3)
 
 
-@pytest.mark.parametrize("content", [b"a" * 11, gzip.compress(b"a" * 11), zipped(h="a" * 11)])
+@pytest.mark.parametrize("content", [b"a" * 11, gzip.compress(b"a" * 11), make_zip(h="a" * 11)])
 def test_a_text_beyond_the_limit_is_refused(tmp_path: Path, content: bytes) -> None:
     """The limit applies to the decompressed size."""
     (tmp_path / "file").write_bytes(content)

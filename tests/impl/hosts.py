@@ -102,10 +102,10 @@ class Hosts:
     async def put(self, name: str, key: str, value: bytes = b"") -> None:
         """Write through the leader, and wait until all running nodes have the entry, so that any can be elected."""
         command = encode_command(op.Put(key, value), read_ms=0, clock=0)
-        asked = asyncio.create_task(submit_and_wait(self.up[name], "", command))
-        while not (await asyncio.wait({asked}, timeout=0.05))[0]:
+        task = asyncio.create_task(submit_and_wait(self.up[name], "", command))
+        while not (await asyncio.wait({task}, timeout=0.05))[0]:
             self.fires(name, Timer.HEARTBEAT)
-        await asked
+        await task
         while not self._have_it_all(name):
             self.fires(name, Timer.HEARTBEAT)
             await asyncio.sleep(0.01)  # without a pause, heartbeats fill the inbox during a slow write

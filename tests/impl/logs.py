@@ -31,7 +31,7 @@ class Log:
 
     def all_for(self, watcher: Watcher) -> list[Change]:
         """Return all changes that a watcher has not received yet."""
-        found = self.watchers.take(watcher)
+        changes = self.watchers.take(watcher)
         while watcher.behind:
-            found += self.watchers.take(watcher)
-        return found
+            changes += self.watchers.take(watcher)
+        return changes

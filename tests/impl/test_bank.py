@@ -76,9 +76,9 @@ class Customer:
 
 def cluster(seed: int = 0, by: Commitment = TWO) -> Cluster:
     """Three banks, none of which has any money."""
-    made = Cluster(by.bank, [*NAMES], by.delays, NONE, Random(seed), MemoryJournal())
-    made.start([])
-    return made
+    cluster = Cluster(by.bank, [*NAMES], by.delays, NONE, Random(seed), MemoryJournal())
+    cluster.start([])
+    return cluster
 
 
 def transfer(
@@ -93,12 +93,12 @@ def transfer(
 
 def balances(banks: Cluster) -> dict[str, int]:
     """Return the balances that are stored on the banks' disks."""
-    found = {}
+    balances = {}
     for host in banks.hosts.values():
-        found.update(
+        balances.update(
             {key.removeprefix(PREFIX): int(value) for key, value in host.records.items() if PREFIX in key}
         )
-    return found
+    return balances
 
 
 def test_a_transfer_commits_only_with_sufficient_funds() -> None:
@@ -124,7 +124,7 @@ def test_concurrent_transfers_cannot_overdraw_an_account() -> None:
             transfer(banks, 3, "ann@n1", "eve@n3", 60, at=3),
         ]
         banks.scheduler.run(3)
-        assert [one.told[0] for one in both].count(Outcome.COMMIT) <= 1
+        assert [item.told[0] for item in both].count(Outcome.COMMIT) <= 1
         assert balances(banks)["ann@n1"] in {40, 100}
 
 
@@ -133,15 +133,15 @@ def test_at_most_one_transfer_with_a_given_number_commits(by: Commitment) -> Non
     """This holds for sequential and concurrent requests. The number of an aborted transfer can be reused."""
     banks = cluster(by=by)
     for amount, outcome in ((5, Outcome.COMMIT), (6, Outcome.ABORT), (5, Outcome.COMMIT)):
-        asked = transfer(banks, 1, "cash@n1", "ann@n2", amount, by=by)
+        transaction = transfer(banks, 1, "cash@n1", "ann@n2", amount, by=by)
         banks.scheduler.run(banks.scheduler.now + 2)
-        assert asked.told == [outcome]
-    done = set()
+        assert transaction.told == [outcome]
+    finished = set()
     for number in range(2, 30):
         both = [transfer(banks, number, "cash@n1", "ann@n2", at, at, by) for at in (1, 2)]
         banks.scheduler.run(banks.scheduler.now + 2)
-        done.add(sum(one.told == [Outcome.COMMIT] for one in both))
-    assert done <= {0, 1}
+        finished.add(sum(item.told == [Outcome.COMMIT] for item in both))
+    assert finished <= {0, 1}
     transfer(banks, 100, "ann@n2", "bob@n1", 10**6, by=by)
     banks.scheduler.run(banks.scheduler.now + 2)
     again = transfer(banks, 100, "cash@n2", "bob@n1", 1, by=by)
@@ -149,7 +149,7 @@ def test_at_most_one_transfer_with_a_given_number_commits(by: Commitment) -> Non
     assert again.told == [Outcome.COMMIT]
 
 
-def crashed(by: Commitment, node: int, moment: int, *, written: bool, lasts: float) -> Cluster:
+def crash_during_transfer(by: Commitment, node: int, moment: int, *, written: bool, lasts: float) -> Cluster:
     """Start a transfer, crash one bank shortly afterwards, and return the cluster."""
     banks = cluster(by=by)
     transfer(banks, 1, "cash@n2", "ann@n2", 100, at=2, by=by)
@@ -174,7 +174,7 @@ def test_a_transfer_is_atomic_under_a_crash_at_any_moment(by: Commitment, node: 
     """The coordinator, payer or payee crashes before, during or after a write, and all banks still agree."""
     ends = set()
     for moment in range(80):
-        banks = crashed(by, node, moment, written=written, lasts=0.3)
+        banks = crash_during_transfer(by, node, moment, written=written, lasts=0.3)
         banks.scheduler.run(4)
         after, outcomes = balances(banks), {*logs(banks)}
         ends.add((after["ann@n2"], after.get("bob@n3", 0)))
@@ -192,7 +192,7 @@ def test_a_transfer_is_atomic_under_a_crash_at_any_moment(by: Commitment, node: 
 def test_only_two_phase_commit_blocks_when_the_coordinator_is_down(by: Commitment, blocks: bool) -> None:
     waits = set()
     for moment in range(80):
-        banks = crashed(by, 1, moment, written=True, lasts=100)
+        banks = crash_during_transfer(by, 1, moment, written=True, lasts=100)
         banks.scheduler.run(8)
         waits.add(any(log is not None and not isinstance(log, Outcome) for log in logs(banks)))
     assert waits == {False, blocks}

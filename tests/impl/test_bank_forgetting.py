@@ -41,9 +41,9 @@ KEPT, STEP = 5, 3
 PROTOCOLS = pytest.mark.parametrize("by", [TWO, THREE], ids=["two phases", "three phases"])
 
 
-def dated(milliseconds: int, chance: int = 0) -> str:
+def make_uuid7(milliseconds: int, random_bits: int = 0) -> str:
     """A UUID of version 7."""
-    return f"{0x19B_0000_0000 + milliseconds:012x}70008{chance:015x}"
+    return f"{0x19B_0000_0000 + milliseconds:012x}70008{random_bits:015x}"
 
 
 def forgetful(banks: Cluster) -> Cluster:
@@ -64,13 +64,13 @@ def make_forgetful(parts: Parts) -> None:
 def transfer(banks: Cluster, milliseconds: int, by: Commitment, amount: int = 1, at: int = 1) -> Learner:
     """Pay something in, and wait for the outcome."""
     customer = Learner()
-    name = Transfer("cash@n1", "ann@n2", amount).transaction_name(dated(milliseconds))
+    name = Transfer("cash@n1", "ann@n2", amount).transaction_name(make_uuid7(milliseconds))
     banks.hosts[RM(at)].enqueue(Input(name, Request(by.command(name, at)), customer))
     banks.scheduler.run(banks.scheduler.now + 1)
     return customer
 
 
-def known(banks: Cluster) -> list[int]:
+def count_transactions(banks: Cluster) -> list[int]:
     """How many transactions each bank has on its disk."""
     return [sum(key.startswith("state/") for key in host.records) for host in banks.hosts.values()]
 
@@ -81,7 +81,7 @@ def test_disk_and_memory_use_stay_bounded(by: Commitment) -> None:
     banks = forgetful(cluster(by=by))
     for milliseconds in range(40):
         assert transfer(banks, milliseconds, by, at=1 + milliseconds % 3).told == [Outcome.COMMIT]
-        assert max(known(banks)) <= KEPT + STEP + 3
+        assert max(count_transactions(banks)) <= KEPT + STEP + 3
     for host in banks.hosts.values():
         service: Any = host.parts.service
         node = host.parts.node
@@ -108,8 +108,8 @@ def test_an_old_transfer_is_not_mistaken_for_a_new_one(by: Commitment) -> None:
     banks.scheduler.run(banks.scheduler.now + 1)
     for at in (1, 2, 3):
         service: Any = banks.hosts[RM(at)].parts.service
-        assert service.is_forgotten(Transfer("cash@n1", "ann@n2", 1).transaction_name(dated(0)))
-        assert not service.is_forgotten(Transfer("cash@n1", "ann@n2", 1).transaction_name(dated(19)))
+        assert service.is_forgotten(Transfer("cash@n1", "ann@n2", 1).transaction_name(make_uuid7(0)))
+        assert not service.is_forgotten(Transfer("cash@n1", "ann@n2", 1).transaction_name(make_uuid7(19)))
         assert transfer(banks, 0, by, at=at).told == [None]
     assert balances(banks) == {"cash@n1": -20, "ann@n2": 20}
 
@@ -121,12 +121,12 @@ def test_nothing_is_forgotten_while_a_bank_is_down(by: Commitment) -> None:
     banks.hosts[RM(3)].crash(written=True, lasts=1000)
     for milliseconds in range(20):
         assert transfer(banks, milliseconds, by).told == [Outcome.ABORT]
-    assert min(known(banks)[:2]) >= 20
+    assert min(count_transactions(banks)[:2]) >= 20
     banks.scheduler.run(1001)
     make_forgetful(banks.hosts[RM(3)].parts)
     for milliseconds in range(20, 40):
         assert transfer(banks, milliseconds, by).told == [Outcome.COMMIT]
-    assert max(known(banks)) <= KEPT + STEP + 3
+    assert max(count_transactions(banks)) <= KEPT + STEP + 3
 
 
 def test_numbers_without_a_date_are_kept_forever() -> None:
@@ -150,7 +150,7 @@ def test_nothing_is_forgotten_while_a_bank_runs_a_released_version() -> None:
         host.parts.service.released = {"n2"}
     for milliseconds in range(20):
         transfer(banks, milliseconds, TWO)
-    assert known(banks) == [20, 20, 20]
+    assert count_transactions(banks) == [20, 20, 20]
     assert not any("end:" in key for host in banks.hosts.values() for key in host.records)
 
 
@@ -160,7 +160,7 @@ class Dated(Customer):
     def command(self, host: Any) -> tuple[str, Any]:
         """Use the same number for every retry."""
         number, sent = self.left[0]
-        name = sent.transaction_name(dated(100 - len(self.left), int(number, 16)))
+        name = sent.transaction_name(make_uuid7(100 - len(self.left), int(number, 16)))
         service: Any = host.parts.service
         return name, service.command(name)
 
@@ -182,8 +182,8 @@ class Forgetful(ServiceSubject):
 def wrong(subject: Forgetful, faults: Faults, seed: int) -> tuple[object, Run]:
     """Simulate one seed. Return its failure or violation, if any, and the run."""
     run = play(subject, schedule(subject, seed, faults, 4))
-    found = validate(subject.protocol, run.notes.logs)
-    unexplained = found if isinstance(found, Unexplained) else None
+    result = validate(subject.protocol, run.notes.logs)
+    unexplained = result if isinstance(result, Unexplained) else None
     return run.failed or unexplained or find_violation(run.history, subject.model), run
 
 
@@ -196,8 +196,8 @@ def test_no_money_is_lost_under_faults_while_banks_forget(service: str, faults: 
     subject = Forgetful(service, Dated)
     forgot = finished = 0  # runs
     for seed in range(12):
-        found, run = wrong(subject, faults, seed)
-        assert found is None, f"seed {seed}"
+        violation, run = wrong(subject, faults, seed)
+        assert violation is None, f"seed {seed}"
         forgot += any(getattr(noted, "forgotten", ()) for log in run.notes.logs.values() for noted in log)
         finished += run.finished
     assert forgot > 5
@@ -216,23 +216,23 @@ def test_a_bank_accepts_an_end_marker_only_if_no_older_transfer_is_pending() -> 
     """It then refuses new transfers that are older than the marker, unless the marker is aborted."""
     name = Transfer("cash@n1", "ann@n2", 1).transaction_name
     bank = Forgetting()
-    bank.record_start(name(dated(5)))
-    bank.record_decision(name(dated(3)), commit=True)
-    assert not bank.may_end(f"end:{dated(5)}")
-    end = f"end:{dated(4)}"
+    bank.record_start(name(make_uuid7(5)))
+    bank.record_decision(name(make_uuid7(3)), commit=True)
+    assert not bank.may_end(f"end:{make_uuid7(5)}")
+    end = f"end:{make_uuid7(4)}"
     assert bank.may_end(end)
     bank.record_start(end)
-    assert bank.refuses(name(dated(4)))
-    assert not bank.refuses(name(dated(3)))  # it is known
-    assert not bank.refuses(name(dated(6)))
+    assert bank.refuses(name(make_uuid7(4)))
+    assert not bank.refuses(name(make_uuid7(3)))  # it is known
+    assert not bank.refuses(name(make_uuid7(6)))
     assert not bank.refuses(name("1f"))
     bank.record_decision(end, commit=False)
-    assert not bank.refuses(name(dated(4)))
-    later = f"end:{dated(4, 1)}"
+    assert not bank.refuses(name(make_uuid7(4)))
+    later = f"end:{make_uuid7(4, 1)}"
     bank.record_decision(later, commit=True)
-    assert bank.collect() == {name(dated(3)), end}
-    assert name(dated(3)) in bank
-    assert name(dated(5)) not in bank
+    assert bank.collect() == {name(make_uuid7(3)), end}
+    assert name(make_uuid7(3)) in bank
+    assert name(make_uuid7(5)) not in bank
     assert later not in bank
 
 
@@ -242,17 +242,19 @@ def test_new_numbers_are_ordered_by_date() -> None:
     numbers = [new_number(short) for _ in range(100)]
     assert all(map(UUID7.fullmatch, numbers))
     assert [number[:12] for number in numbers] == sorted(number[:12] for number in numbers)
-    assert abs(seconds_of(numbers[0]) - seconds_of(dated(0))) < 50 * 365 * 24 * 3600
+    assert abs(seconds_of(numbers[0]) - seconds_of(make_uuid7(0))) < 50 * 365 * 24 * 3600
     name = "a" * 40 + "@" + "b" * 40
     assert len(new_number(Transfer(name, name, 10**17))) == 16
-    for other in ("1f", "0" * 32, "f" * 32, dated(0)[:-1], "end:" + dated(0)):
+    for other in ("1f", "0" * 32, "f" * 32, make_uuid7(0)[:-1], "end:" + make_uuid7(0)):
         assert date_of(short.transaction_name(other)) is None
     assert (
-        number_of(short.transaction_name(dated(5))) == date_of(short.transaction_name(dated(5))) == dated(5)
+        number_of(short.transaction_name(make_uuid7(5)))
+        == date_of(short.transaction_name(make_uuid7(5)))
+        == make_uuid7(5)
     )
 
 
-def asked(parts: Any, method: str, number: str) -> httpx.Response:
+def send_request(parts: Any, method: str, number: str) -> httpx.Response:
     """Send a request to a bank's HTTP application, with no running node behind it."""
     body = {"payer": "cash@n1", "payee": "ann@n2", "amount": 1} if method == "PUT" else None
 
@@ -270,22 +272,25 @@ def test_a_request_for_a_forgotten_transfer_gets_a_clear_error() -> None:
     """So does a number that is dated in the future, which would be kept longer than all others."""
     parts = assemble("two-phase-bank", NodeConfig("n1", ("n1", "n2"), {}, Timing(), "secret"))
     service: Any = parts.service
-    known = Transfer("cash@n1", "ann@n2", 1).transaction_name(dated(3))
+    known = Transfer("cash@n1", "ann@n2", 1).transaction_name(make_uuid7(3))
     parts.node.states = {
-        f"end:{dated(5)}": Local(Outcome.COMMIT, frozenset()),
+        f"end:{make_uuid7(5)}": Local(Outcome.COMMIT, frozenset()),
         known: Local(Outcome.COMMIT, frozenset()),
     }
     assert service.start(parts.node, {}) == []
     for method in ("PUT", "GET"):
-        old = asked(parts, method, dated(4))
+        old = send_request(parts, method, make_uuid7(4))
         assert (old.status_code, "older than those that the banks remember" in old.json()["error"]) == (
             410,
             True,
         )
-        assert asked(parts, method, dated(3)).json() == {"outcome": "commit", "transaction": known}
-    assert asked(parts, "GET", dated(6)).json()["outcome"] is None
-    assert asked(parts, "GET", "1f").json()["outcome"] is None
-    early = asked(parts, "PUT", dated(10 * 365 * 24 * 3600 * 1000))
+        assert send_request(parts, method, make_uuid7(3)).json() == {
+            "outcome": "commit",
+            "transaction": known,
+        }
+    assert send_request(parts, "GET", make_uuid7(6)).json()["outcome"] is None
+    assert send_request(parts, "GET", "1f").json()["outcome"] is None
+    early = send_request(parts, "PUT", make_uuid7(10 * 365 * 24 * 3600 * 1000))
     assert (early.status_code, "correct the client's clock" in early.json()["error"]) == (422, True)
 
 
@@ -295,18 +300,18 @@ def test_the_command_reports_an_unknown_outcome_for_a_forgotten_transfer(
     make(tmp_path / "banks", ["n1", "n2"], "two-phase-bank")
     answer = httpx.Response(410, json={"error": FORGOTTEN})
     monkeypatch.setattr(BankClient, "transfer", lambda *_: answer)
-    words = f"transfer --cluster {tmp_path / 'banks'} cash@n1 ann@n2 1 --number {dated(0)}"
-    found = CliRunner().invoke(group, words.split())
-    assert (found.exit_code, found.output) == (3, f"{FORGOTTEN}\n")
+    words = f"transfer --cluster {tmp_path / 'banks'} cash@n1 ann@n2 1 --number {make_uuid7(0)}"
+    result = CliRunner().invoke(group, words.split())
+    assert (result.exit_code, result.output) == (3, f"{FORGOTTEN}\n")
 
 
 def test_a_journal_that_forgets_a_pending_transfer_fails_validation() -> None:
     banks = forgetful(cluster())
     transfer(banks, 0, TWO)
     log = banks.journal.logs[RM(2)]
-    for place, noted in enumerate(log):
+    for index, noted in enumerate(log):
         if getattr(noted, "after", None) == Local(Record.YES, frozenset()):
-            banks.journal.logs[RM(2)] = [*log[:place], evolve(noted, forgotten=(noted.instance,))]
-    found = validate(TWO.protocol, banks.journal.logs)
-    assert isinstance(found, Unexplained)
-    assert "which still has a pending timer" in found.why
+            banks.journal.logs[RM(2)] = [*log[:index], evolve(noted, forgotten=(noted.instance,))]
+    result = validate(TWO.protocol, banks.journal.logs)
+    assert isinstance(result, Unexplained)
+    assert "which still has a pending timer" in result.why

@@ -19,8 +19,8 @@ from specs.consensus.raft.reads import Read
 from specs.consensus.raft.server import AppendReply, Timer
 from specs.consensus.raft.store import StoreServer
 from tests.impl.hosts import NODES, Hosts
-from tests.impl.test_early_entries import BEAT, written_together
-from tests.impl.test_replicated import THREE, TWO, WRITE, Client, due, leading, started
+from tests.impl.test_early_entries import BEAT, collect_batch
+from tests.impl.test_replicated import THREE, TWO, WRITE, Client, due, make_leader, start_server
 
 
 def test_all_followers_get_each_entry_without_a_timer(tmp_path):
@@ -72,34 +72,34 @@ def test_a_follower_acknowledges_nothing_while_its_write_hangs(tmp_path, monkeyp
 
 
 def waits(parts, *events):
-    return parts.service.waits_for_more(written_together(parts, *events))
+    return parts.service.waits_for_more(collect_batch(parts, *events))
 
 
-def in_a_round():
+def make_busy_leader():
     """Return a leader that is waiting for an entry to commit."""
-    parts = leading(10)
+    parts = make_leader(10)
     due(parts, Request(WRITE))
     return parts
 
 
 def test_requests_that_cannot_be_sent_yet_are_not_written_yet():
-    assert waits(in_a_round(), *[Request(WRITE)] * (MAX_BATCH - 1))
-    assert not waits(in_a_round(), *[Request(WRITE)] * MAX_BATCH)
-    assert not waits(leading(10), Request(WRITE))
-    assert not waits(in_a_round())
+    assert waits(make_busy_leader(), *[Request(WRITE)] * (MAX_BATCH - 1))
+    assert not waits(make_busy_leader(), *[Request(WRITE)] * MAX_BATCH)
+    assert not waits(make_leader(10), Request(WRITE))
+    assert not waits(make_busy_leader())
 
 
 @pytest.mark.parametrize("event", [BEAT, Request(Read()), Receive(TWO, AppendReply(1, True, 2))], ids=str)
 def test_any_other_step_ends_the_wait(event):
-    assert not waits(in_a_round(), Request(WRITE), event)
+    assert not waits(make_busy_leader(), Request(WRITE), event)
 
 
 def test_a_refusal_does_not_wait():
-    parts = in_a_round()
-    batch = written_together(parts, Request(WRITE))
+    parts = make_busy_leader()
+    batch = collect_batch(parts, Request(WRITE))
     batch.refused.append(Input("", Request(WRITE), Client()))
     assert not parts.service.waits_for_more(batch)
-    assert not waits(started(TWO), Request(WRITE))
+    assert not waits(start_server(TWO), Request(WRITE))
 
 
 def test_a_leader_without_followers_writes_with_its_next_heartbeat(tmp_path):

@@ -45,9 +45,9 @@ from specs.consensus.raft.snapshots import InstallSnapshot
 from specs.store import operations as op
 from tests.impl.hosts import NODES
 from tests.impl.store_nodes import CODEC, NAMES, PROTOCOL
-from tests.impl.test_early_entries import written_together
+from tests.impl.test_early_entries import collect_batch
 from tests.impl.test_frames import LONG, Wire
-from tests.impl.test_links import pair, secured, until  # noqa: F401 - a fixture
+from tests.impl.test_links import pair, secured, wait_until  # noqa: F401 - a fixture
 
 ONE, TWO, THREE, NEW = map(Node, range(1, 5))
 LEARNS = members(NAMES, [NEW], 4, [Joined(NEW, "n4", "127.0.0.1:1", "127.0.0.1:2")])
@@ -63,50 +63,50 @@ def node(label, journal=VERSION):
 def snapshot(keys, length=10):
     """Build a snapshot as it would arrive from another node."""
     puts = (Entry(1, encode_command(op.Put(str(key), bytes(length)), 0, 0)) for key in keys)
-    made = EMPTY.after((Entry(1, LEARNS), *puts))
-    state = FULL_STATE.from_data(REQUESTS.pack(made.state, type(made.state))).state
-    return evolve(made, state=state)
+    image = EMPTY.after((Entry(1, LEARNS), *puts))
+    state = FULL_STATE.from_data(REQUESTS.pack(image.state, type(image.state))).state
+    return evolve(image, state=state)
 
 
-def installs(made):
-    return Receive(ONE, InstallSnapshot(1, CompactedLog(made)))
+def installs(image):
+    return Receive(ONE, InstallSnapshot(1, CompactedLog(image)))
 
 
 # -- the disk ---------------------------------------------------------------------------------------
 
 
-def written(records, changes):
+def apply_changes(records, changes):
     return {key: value for key, value in {**records, **changes}.items() if value is not None}
 
 
-def installed(records, made):
+def install_snapshot(records, image):
     """The records of a new node after it has installed a snapshot."""
     parts, stored = node("n4.4"), Archive(PROTOCOL, NEW, CODEC)
     parts.node.states.update(stored.states(records))
-    return written(records, stored.changes(parts.node.handle([Input("", installs(made))])))
+    return apply_changes(records, stored.changes(parts.node.handle([Input("", installs(image))])))
 
 
-def on_disk(records):
+def stored_snapshot(records):
     return Archive(PROTOCOL, NEW, CODEC).states(records)[""].log.snapshot
 
 
 def test_an_unfinished_snapshot_of_an_earlier_version_is_discarded():
     """Commit 56017d89 wrote a first snapshot in several transactions, and marked it as unfinished until the last."""
     first, second = snapshot(range(10)), snapshot(range(5, 20))
-    whole = installed({}, first)
-    assert (on_disk(whole), on_disk(whole).configuration) == (first, LEARNS)
+    whole = install_snapshot({}, first)
+    assert (stored_snapshot(whole), stored_snapshot(whole).configuration) == (first, LEARNS)
     prefix = "state//snapshot/"
     keys = [key for key in whole if key.startswith(prefix)]
     assert len(keys) == 12
     for count in range(len(keys) + 1):
         crashed = {f"{prefix}unfinished": b"", **{key: whole[key] for key in keys[:count]}}
-        assert on_disk(crashed) == EMPTY
-        assert installed(crashed, second) == installed({}, second)
+        assert stored_snapshot(crashed) == EMPTY
+        assert install_snapshot(crashed, second) == install_snapshot({}, second)
 
 
 def test_a_snapshot_replaces_another():
-    records = installed(installed({}, snapshot(range(10))), snapshot(range(5, 20)))
-    assert on_disk(records) == snapshot(range(5, 20))
+    records = install_snapshot(install_snapshot({}, snapshot(range(10))), snapshot(range(5, 20)))
+    assert stored_snapshot(records) == snapshot(range(5, 20))
 
 
 def test_values_that_a_follower_has_are_not_written_again():
@@ -114,7 +114,7 @@ def test_values_that_a_follower_has_are_not_written_again():
 
 
 def test_a_node_answers_only_after_it_has_written_the_snapshot(tmp_path):
-    made, happened = snapshot(range(10)), []
+    image, happened = snapshot(range(10)), []
 
     class Disk(SQLiteDisk):
         def write(self, changes):
@@ -128,17 +128,17 @@ def test_a_node_answers_only_after_it_has_written_the_snapshot(tmp_path):
             *(lambda to, instance, message: happened.append(message), NullJournal(tmp_path)),
         )
         runs = asyncio.create_task(host.run())
-        await until(lambda: host.metrics.turns and host.metrics.write_began is None)
+        await wait_until(lambda: host.metrics.turns and host.metrics.write_began is None)
         happened.clear()
-        host.submit(Input("", installs(made)))
-        await until(lambda: len(parts.service.applied))
+        host.submit(Input("", installs(image)))
+        await wait_until(lambda: len(parts.service.applied))
         runs.cancel()
         await asyncio.gather(runs, return_exceptions=True)
 
     asyncio.run(live())
-    assert happened == ["w", AppendReply(1, True, len(made))]
+    assert happened == ["w", AppendReply(1, True, len(image))]
     disk = SQLiteDisk(tmp_path)
-    assert on_disk(disk.load()) == made
+    assert stored_snapshot(disk.load()) == image
     disk.close()
 
 
@@ -180,13 +180,13 @@ def test_a_long_message_is_resent_if_its_reply_may_be_lost(secured, monkeypatch)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
 
     async def talk():
-        async with pair(secured) as (one, two, _):
-            one.links.send("n2", "", long)
-            await until(lambda: two.heard)
-            one.links.send("n2", "", long)
-            assert one.links.traffic.sent == 1
+        async with pair(secured) as (first, two, _):
+            first.links.send("n2", "", long)
+            await wait_until(lambda: two.heard)
+            first.links.send("n2", "", long)
+            assert first.links.traffic.sent == 1
             two.links._frame_writers["n1"].end()
-            await until(lambda: one.links.send("n2", "", long) or len(two.heard) == 2)
+            await wait_until(lambda: first.links.send("n2", "", long) or len(two.heard) == 2)
 
     asyncio.run(talk())
 
@@ -198,15 +198,15 @@ def test_a_short_lived_connection_causes_no_resend(secured, monkeypatch):  # noq
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
 
     async def talk():
-        async with pair(secured) as (one, two, _):
-            one.links.send("n2", "", long)
-            await until(lambda: two.heard)
-            first = one.links._incoming["n2"]
+        async with pair(secured) as (left, two, _):
+            left.links.send("n2", "", long)
+            await wait_until(lambda: two.heard)
+            first = left.links._incoming["n2"]
             call = asyncio.create_task(two.links._connect("n1"))
-            await until(lambda: one.links._incoming["n2"] is not first)
+            await wait_until(lambda: left.links._incoming["n2"] is not first)
             call.cancel()
-            await until(lambda: one.links._incoming.get("n2") in {None, first})
-            assert one.links._frame_writers["n2"].is_duplicate(("", long))
+            await wait_until(lambda: left.links._incoming.get("n2") in {None, first})
+            assert left.links._frame_writers["n2"].is_duplicate(("", long))
 
     asyncio.run(talk())
 
@@ -249,14 +249,14 @@ def test_a_learner_gets_a_long_log_in_chunks(peer, journal, uncommitted, entries
     assert len(parts.node.protocol.append_to(parts.node.states[""], peer).message.entries) == entries
 
 
-@pytest.mark.parametrize(("most", "round_trip"), [(1, 1), (50, 1), (3000, 1), (100, 8), (40, 16)])
-def test_a_learner_catches_up_while_clients_write(most, round_trip):
-    """Each round has up to `most` new entries, and answers come some rounds later."""
-    chance, parts = Random(most), leader(3 * MAX_LAG, {NEW: 1})
+@pytest.mark.parametrize(("limit", "round_trip"), [(1, 1), (50, 1), (3000, 1), (100, 8), (40, 16)])
+def test_a_learner_catches_up_while_clients_write(limit, round_trip):
+    """Each round has up to `limit` new entries, and answers come some rounds later."""
+    rng, parts = Random(limit), leader(3 * MAX_LAG, {NEW: 1})
     protocol, server = parts.node.protocol, parts.node.states[""]
     answers = deque([0] * (round_trip - 1))
     while server.commit_index - server.match_index[NEW] > MAX_LAG:
-        server = evolve(server, log=server.log + (NOTHING,) * chance.randint(1, most))
+        server = evolve(server, log=server.log + (NOTHING,) * rng.randint(1, limit))
         answers.append(server.match_index[NEW] + len(protocol.append_to(server, NEW).message.entries))
         server = evolve(protocol.matched(server, NEW, answers.popleft()), commit_index=len(server.log))
         assert len(server.log) < 100_000
@@ -281,7 +281,7 @@ def test_a_snapshot_in_a_message_keeps_no_entries_in_memory():
 )
 def test_a_learner_that_is_far_behind_writes_only_the_result_of_entries(label, lacks, kept):
     parts, put = node(label), Entry(1, encode_command(op.Put("k", b"v"), 0, 0))
-    batch = written_together(
+    batch = collect_batch(
         parts, Receive(ONE, AppendEntries(1, 0, 0, (Entry(1, LEARNS), put, put), 3 + lacks))
     )
     parts.service.after_write(batch)
@@ -293,7 +293,7 @@ def test_a_learner_that_is_far_behind_writes_only_the_result_of_entries(label, l
 
 
 @pytest.mark.parametrize(
-    ("member", "told"),
+    ("member", "expected"),
     [
         ({}, "99 MB to copy"),
         ({"snapshot": {"sent": 41_000_000, "bytes": 100_000_000}}, "41 of 100 MB copied"),
@@ -301,23 +301,23 @@ def test_a_learner_that_is_far_behind_writes_only_the_result_of_entries(label, l
         ({"has": 1}, "12,000 entries to go"),
     ],
 )
-def test_each_stage_of_catch_up_has_a_progress_message(member, told):
+def test_each_stage_of_catch_up_has_a_progress_message(member, expected):
     standing = MembershipView({"n4.4": {"has": 0, "lacks": 12_000, **member}}, [], 99_000_000)
-    assert standing.progress("n4.4") == told
+    assert standing.progress("n4.4") == expected
 
 
 def test_a_new_node_reports_that_it_is_catching_up_and_when_it_votes():
     """Its snapshot may be older than the entry that adds it to the cluster."""
     lines = []
-    place = NodeConfig(
+    config = NodeConfig(
         "n4.4", NODES, dict.fromkeys(NODES, ""), Timing(), "", log=lambda event, **_: lines.append(event)
     )
-    parts = assemble("store", place)
+    parts = assemble("store", config)
     host = SimpleNamespace(metrics=SimpleNamespace(turns=1), node=parts.node)
     parts.service.start(parts.node, {})
 
     def after(event):
-        parts.service.after_write(written_together(parts, event))
+        parts.service.after_write(collect_batch(parts, event))
         return parts.roster.learns(NEW), parts.service.vitals(host).trouble
 
     votes = members(LEARNS.all, (), 4, LEARNS.joined)

@@ -129,7 +129,7 @@ def test_snapshot_in_flight_answers_repeated_requests():
         Progress(vector(5)),
         Snapshot(vector(6), new),
     )
-    assert [causal.is_redundant(each, Snapshot(vector(5), old)) for each in messages] == [
+    assert [causal.is_redundant(message, Snapshot(vector(5), old)) for message in messages] == [
         True,
         True,
         False,

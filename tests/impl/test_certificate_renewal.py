@@ -15,7 +15,7 @@ from impl.cluster import authorities, certificates, settings
 from impl.cluster.creation import make
 from impl.cluster.files import AUTHORITY
 from impl.cluster.renewal import Renewal
-from tests.impl.test_links import Listener, until
+from tests.impl.test_links import Listener, wait_until
 
 NODES = ("n1", "n2")
 
@@ -57,17 +57,17 @@ class Renewed(Listener):
 
 
 @asynccontextmanager
-async def talking(folder: Path) -> AsyncIterator[tuple[Renewed, Renewed]]:
+async def connected_pair(folder: Path) -> AsyncIterator[tuple[Renewed, Renewed]]:
     """Two nodes of a new cluster, which are connected."""
     make(folder, NODES, "store")
-    one, two = (Renewed(folder, name) for name in NODES)
-    for node in (one, two):
+    first, two = (Renewed(folder, name) for name in NODES)
+    for node in (first, two):
         await node.open()
     try:
-        await until(lambda: one.links.connected() and two.links.connected())
-        yield one, two
+        await wait_until(lambda: first.links.connected() and two.links.connected())
+        yield first, two
     finally:
-        for node in (one, two):
+        for node in (first, two):
             await node.links.close()
 
 
@@ -76,24 +76,24 @@ def test_a_new_certificate_is_loaded_once_its_files_are_consistent(tmp_path: Pat
     folder = tmp_path / "cluster"
 
     async def renew() -> None:
-        async with talking(folder) as (one, _):
-            first = one.secure.server
-            await one.look()
-            assert one.served == 0
+        async with connected_pair(folder) as (left, _):
+            first = left.secure.server
+            await left.look()
+            assert left.served == 0
             mine, other = folder / "n1", folder / "n2"
             shutil.copy(other / "node.pem", mine / "node.pem")
-            await one.look()
+            await left.look()
             shutil.copy(other / "node.key", mine / "node.key")
-            await one.look()
-            assert one.events("new certificates cannot be used") == ["the certificate belongs to n2"]
-            assert (one.secure.server, one.served) == (first, 0)
+            await left.look()
+            assert left.events("new certificates cannot be used") == ["the certificate belongs to n2"]
+            assert (left.secure.server, left.served) == (first, 0)
             shutil.copytree(other, mine, dirs_exist_ok=True)
             certificates.save(
                 *certificates.certify(certificates.load_authority(folder), "n1", ["localhost"]), mine / "node"
             )
-            await one.look()
-            assert len(one.events("takes over certificates")) == one.served == one.opened == 1
-            assert one.secure.server is not first
+            await left.look()
+            assert len(left.events("takes over certificates")) == left.served == left.opened == 1
+            assert left.secure.server is not first
 
     asyncio.run(renew())
 
@@ -103,7 +103,7 @@ def test_an_authority_is_replaced_while_nodes_are_connected(tmp_path: Path) -> N
     folder = tmp_path / "cluster"
 
     async def replace() -> None:
-        async with talking(folder) as (one, two):
+        async with connected_pair(folder) as (first, two):
             identity = certificates.identity(folder / AUTHORITY)
             with pytest.raises(CallError, match="no old certificate authority"):
                 authorities.drop_old_authority(folder, NODES)
@@ -112,18 +112,18 @@ def test_an_authority_is_replaced_while_nodes_are_connected(tmp_path: Path) -> N
                 authorities.add_authority(folder)
             with pytest.raises(CallError, match="certificate of n1, n2"):
                 authorities.drop_old_authority(folder, NODES)
-            await one.look()
+            await first.look()
             for name in NODES:
                 certificates.renew(folder, name)
-            await one.look()
-            assert (one.served, one.opened) == (2, 1)
+            await first.look()
+            assert (first.served, first.opened) == (2, 1)
             authorities.drop_old_authority(folder, NODES)
-            await one.look()
-            assert one.opened == 2
-            await until(lambda: one.events("connection dropped") and not two.links.connected())
-            assert not one.links.connected()  # two still presents its old certificate
+            await first.look()
+            assert first.opened == 2
+            await wait_until(lambda: first.events("connection dropped") and not two.links.connected())
+            assert not first.links.connected()  # two still presents its old certificate
             await two.look()
-            await until(lambda: one.links.connected() and two.links.connected())
+            await wait_until(lambda: first.links.connected() and two.links.connected())
             assert certificates.identity(folder / AUTHORITY) == identity
 
     asyncio.run(replace())

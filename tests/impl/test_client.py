@@ -36,20 +36,20 @@ def client(tmp_path: Path) -> Made:
     settings.write(folder, evolve(settings.read(folder), tls=False))
 
     def made(answer: Answer, patience_s: float = 0) -> tuple[Client, list[str]]:
-        one, asked = Client(folder, patience_s), list[str]()
-        names = {httpx.URL(url).port: name for name, url in one.urls.items()}
+        instance, contacted = Client(folder, patience_s), list[str]()
+        names = {httpx.URL(url).port: name for name, url in instance.urls.items()}
 
         def handle(request: httpx.Request) -> httpx.Response:
-            asked.append(names[request.url.port])
-            return answer(asked[-1])
+            contacted.append(names[request.url.port])
+            return answer(contacted[-1])
 
-        one._pool = PerProcess(lambda: httpx.Client(transport=httpx.MockTransport(handle)))
-        return one, asked
+        instance._pool = PerProcess(lambda: httpx.Client(transport=httpx.MockTransport(handle)))
+        return instance, contacted
 
     return made
 
 
-def only(*up: str) -> Answer:
+def only_up(*up: str) -> Answer:
     """Return a responder for which all nodes but those in `up` refuse the connection."""
 
     def answer(name: str) -> httpx.Response:
@@ -61,16 +61,16 @@ def only(*up: str) -> Answer:
 
 
 def test_two_of_three_nodes_are_a_majority(client: Made) -> None:
-    asks, asked = client(only("n1", "n3"))
-    assert [answer.status_code for answer in asks.majority("/v1/kv")] == [200, 200]
-    assert asked == [*NODES]
+    caller, contacted = client(only_up("n1", "n3"))
+    assert [answer.status_code for answer in caller.majority("/v1/kv")] == [200, 200]
+    assert contacted == [*NODES]
 
 
 def test_one_of_three_nodes_is_no_majority(client: Made) -> None:
-    asks, _ = client(only("n2"))
-    with pytest.raises(Unanswered, match="1 of 3 nodes run, which is not a majority") as told:
-        asks.majority("/v1/kv")
-    assert told.value.done is False
+    caller, _ = client(only_up("n2"))
+    with pytest.raises(Unanswered, match="1 of 3 nodes run, which is not a majority") as raised:
+        caller.majority("/v1/kv")
+    assert raised.value.done is False
 
 
 @pytest.mark.parametrize(
@@ -86,27 +86,27 @@ def test_a_learner_does_not_count_towards_the_majority(
     """An interrupted `replace` leaves one under the name of the old node."""
 
     def answer(name: str) -> httpx.Response:
-        return httpx.Response(200, json={"role": role}) if name == "n2" else only("n1")(name)
+        return httpx.Response(200, json={"role": role}) if name == "n2" else only_up("n1")(name)
 
     error = client(answer)[0].unanswered("the request timed out", done=None)
     assert (str(error).startswith(runs), error.has_majority) == (True, has_majority)
 
 
 def test_a_node_with_a_fault_does_not_count(client: Made) -> None:
-    asks, _ = client(lambda name: httpx.Response(200 if name == "n1" else 503, json={"role": "follower"}))
+    caller, _ = client(lambda name: httpx.Response(200 if name == "n1" else 503, json={"role": "follower"}))
     with pytest.raises(Unanswered, match="a majority of the nodes must respond"):
-        asks.majority("/v1/kv")
+        caller.majority("/v1/kv")
 
 
 def test_the_client_follows_a_redirect_and_remembers_the_leader(client: Made) -> None:
     def answer(name: str) -> httpx.Response:
         if name == "n3":
             return httpx.Response(200, text=name)
-        return httpx.Response(307, headers={"Location": f"{asks.urls['n3']}/v1/kv/a"})
+        return httpx.Response(307, headers={"Location": f"{caller.urls['n3']}/v1/kv/a"})
 
-    asks, asked = client(answer, patience_s=60)
-    assert [asks.persist("GET", "/v1/kv/a").text for _ in range(2)] == ["n3", "n3"]
-    assert asked == ["n1", "n3", "n3"]
+    caller, contacted = client(answer, patience_s=60)
+    assert [caller.persist("GET", "/v1/kv/a").text for _ in range(2)] == ["n3", "n3"]
+    assert contacted == ["n1", "n3", "n3"]
 
 
 def test_a_write_that_may_have_taken_effect_is_not_retried(client: Made) -> None:
@@ -115,10 +115,10 @@ def test_a_write_that_may_have_taken_effect_is_not_retried(client: Made) -> None
     def answer(name: str) -> httpx.Response:
         raise httpx.ConnectError("refused") if name == "n1" else httpx.ReadError("cut off")
 
-    asks, _ = client(answer, patience_s=60)
-    with pytest.raises(Unanswered, match="cut off") as told:
-        asks.persist("PUT", "/v1/kv/a", again=False, content=b"1")
-    assert (asks.tries, told.value.done) == (2, None)
+    caller, _ = client(answer, patience_s=60)
+    with pytest.raises(Unanswered, match="cut off") as raised:
+        caller.persist("PUT", "/v1/kv/a", again=False, content=b"1")
+    assert (caller.tries, raised.value.done) == (2, None)
 
 
 @pytest.mark.parametrize("down", [None, "n3"])
@@ -142,9 +142,9 @@ def test_an_export_during_an_upgrade_names_the_outdated_leader(
     monkeypatch.setattr(httpx.Client, "send", send)
     monkeypatch.setattr("impl.cluster.client.Client", partial(Client, patience_s=0.5))
     command = ["cluster", "export", "--cluster", str(tmp_path / "cluster"), str(tmp_path / "file")]
-    done = CliRunner().invoke(group, command)
-    assert (done.exit_code, "nodes run; upgrade n1 first" in done.stderr) == (3, True), done.stderr
-    assert "lost" not in done.stderr
+    result = CliRunner().invoke(group, command)
+    assert (result.exit_code, "nodes run; upgrade n1 first" in result.stderr) == (3, True), result.stderr
+    assert "lost" not in result.stderr
 
 
 def test_a_node_without_a_listing_is_not_mistaken_for_a_follower(client: Made) -> None:
@@ -152,12 +152,12 @@ def test_a_node_without_a_listing_is_not_mistaken_for_a_follower(client: Made) -
 
     def answer(name: str) -> httpx.Response:
         if name == "n1":
-            return httpx.Response(307, headers={"Location": f"{asks.urls['n1']}/v1/locks/?prefix=a"})
+            return httpx.Response(307, headers={"Location": f"{caller.urls['n1']}/v1/locks/?prefix=a"})
         return httpx.Response(200)
 
-    asks, asked = client(answer, patience_s=60)
-    assert asks.persist("GET", "/v1/locks?prefix=a", newer=True).is_success
-    assert asked == ["n1", "n2"]
+    caller, contacted = client(answer, patience_s=60)
+    assert caller.persist("GET", "/v1/locks?prefix=a", newer=True).is_success
+    assert contacted == ["n1", "n2"]
 
 
 def test_a_session_is_opened_once_a_full_store_has_room() -> None:
@@ -174,7 +174,7 @@ def test_a_session_is_opened_once_a_full_store_has_room() -> None:
     assert [store.delete("key").text for _ in range(3)] == ["", "7:1", "7:2"]
 
 
-def refusing(times: int) -> Answer:
+def refuse_first(times: int) -> Answer:
     """Return a responder that refuses the first `times` connections and then answers."""
     left = iter(range(times))
 
@@ -189,10 +189,10 @@ def refusing(times: int) -> Answer:
 @pytest.mark.parametrize("method", ["persist", "majority"])
 def test_a_client_does_not_wait_for_nodes_that_are_not_running(client: Made, method: str) -> None:
     """It gives up long before its timeout."""
-    asks, _ = client(refusing(10**9), patience_s=10**9)
-    with pytest.raises(Unanswered, match="0 of 3 nodes run") as told:
-        asks.persist("PUT", "/v1/kv/a") if method == "persist" else asks.majority("/v1/kv")
-    assert told.value.done is False
+    caller, _ = client(refuse_first(10**9), patience_s=10**9)
+    with pytest.raises(Unanswered, match="0 of 3 nodes run") as raised:
+        caller.persist("PUT", "/v1/kv/a") if method == "persist" else caller.majority("/v1/kv")
+    assert raised.value.done is False
 
 
 def test_a_client_waits_for_local_nodes_that_are_starting(
@@ -200,25 +200,25 @@ def test_a_client_waits_for_local_nodes_that_are_starting(
 ) -> None:
     monkeypatch.setattr("impl.cluster.client.ABSENT_S", 0)
     monkeypatch.setattr("impl.cluster.local.running", lambda folder, name: 7 if name == "n2" else None)
-    asks, asked = client(refusing(20), patience_s=10**9)
-    assert asks.persist("GET", "/v1/kv/a").is_success
-    assert len(asked) == 21
+    caller, contacted = client(refuse_first(20), patience_s=10**9)
+    assert caller.persist("GET", "/v1/kv/a").is_success
+    assert len(contacted) == 21
 
 
 def test_a_client_waits_for_an_unreachable_node(client: Made, monkeypatch: pytest.MonkeyPatch) -> None:
     """After a connection timeout, the client cannot tell whether the node is running."""
     monkeypatch.setattr("impl.cluster.client.ABSENT_S", 0)
-    refuses = refusing(10**9)
+    refuses = refuse_first(10**9)
 
     def answer(name: str) -> httpx.Response:
         if name != "n3":
             return refuses(name)
-        if len(asked) < 20:
+        if len(contacted) < 20:
             raise httpx.ConnectTimeout("too late")
         return httpx.Response(200)
 
-    asks, asked = client(answer, patience_s=10**9)
-    assert asks.persist("GET", "/v1/kv/a").is_success
+    caller, contacted = client(answer, patience_s=10**9)
+    assert caller.persist("GET", "/v1/kv/a").is_success
 
 
 @pytest.mark.parametrize(

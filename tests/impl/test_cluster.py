@@ -39,8 +39,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
     """Run a command, and return its exit code and output."""
-    done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return done.exit_code, done.stdout + done.stderr
+    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
+    return result.exit_code, result.stdout + result.stderr
 
 
 def leader(folder: Path) -> str:
@@ -224,10 +224,10 @@ def test_banks_move_money(tmp_path: Path) -> None:
 
 def test_values_may_be_any_bytes(cluster: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Values come back unchanged. Keys must be valid text."""
-    done = CliRunner().invoke(
+    result = CliRunner().invoke(
         group, ["kv", "put", "bytes", "-", "--cluster", str(cluster)], input=b"\xff\x00\n"
     )
-    assert done.exit_code == 0, done.output
+    assert result.exit_code == 0, result.output
     raw = CliRunner().invoke(group, ["kv", "get", "bytes", "--raw", "--cluster", str(cluster)])
     assert raw.stdout_bytes == b"\xff\x00\n"
     with StoreClient(cluster) as store:
@@ -251,8 +251,8 @@ def test_a_key_with_a_trailing_newline_is_a_different_key(cluster: Path) -> None
 
 def test_an_oversized_key_or_value_exits_with_2_and_states_the_limit(cluster: Path) -> None:
     long = b"x" * ((1 << 20) + 1)
-    done = CliRunner().invoke(group, ["kv", "put", "a", "-", "--cluster", str(cluster)], input=long)
-    assert (done.exit_code, "at most 1048576 bytes" in done.output) == (2, True)
+    result = CliRunner().invoke(group, ["kv", "put", "a", "-", "--cluster", str(cluster)], input=long)
+    assert (result.exit_code, "at most 1048576 bytes" in result.output) == (2, True)
     code, text = run("kv", "put", "k" * 100_000, "1", cluster=cluster)
     assert (code, "at most 64,000 bytes" in " ".join(text.split())) == (2, True)
 

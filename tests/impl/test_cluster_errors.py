@@ -25,8 +25,8 @@ from impl.services.store.client import StoreClient
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
     """Run a command, and return its exit code and its output on one line."""
-    done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return done.exit_code, " ".join((done.stdout + done.stderr).split())
+    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
+    return result.exit_code, " ".join((result.stdout + result.stderr).split())
 
 
 @pytest.fixture(scope="module")

@@ -27,7 +27,7 @@ ENTRIES = (Entry(1, b"a"), Entry(99, bytes(range(256))))
 
 
 @pytest.mark.parametrize(
-    ("value", "kind"),
+    ("value", "type_"),
     [
         (AppendEntries(7, 1, 1, ENTRIES, 2), Message),
         (VoteReply(1 << 70 >> 8, granted=False), Message),
@@ -36,9 +36,9 @@ ENTRIES = (Entry(1, b"a"), Entry(99, bytes(range(256))))
         (Map({Server(1): 3, Server(2): 0}), Map[Server, int]),
     ],
 )
-def test_a_value_round_trips(value: Any, kind: Any) -> None:
+def test_a_value_round_trips(value: Any, type_: Any) -> None:
     """This includes terms beyond the model's bounds, and commands that the model does not have."""
-    assert CODEC.unpack(CODEC.pack(value, kind), kind) == value
+    assert CODEC.unpack(CODEC.pack(value, type_), type_) == value
 
 
 @pytest.mark.parametrize("log", [None, Record.YES, Outcome.ABORT])
@@ -59,7 +59,7 @@ def test_a_snapshot_round_trips_with_its_state() -> None:
 
 
 @pytest.mark.parametrize(
-    ("data", "why"),
+    ("data", "reason"),
     [
         ({"VoteReply": {"term": "1", "granted": True}}, "int expected, not str"),
         ({"VoteReply": {"term": True, "granted": True}}, "int expected, not bool"),
@@ -71,9 +71,9 @@ def test_a_snapshot_round_trips_with_its_state() -> None:
         (None, "one of"),
     ],
 )
-def test_data_of_the_wrong_type_is_rejected(data: Any, why: str) -> None:
+def test_data_of_the_wrong_type_is_rejected(data: Any, reason: str) -> None:
     """The codec does not coerce values, drop fields or fill in missing ones."""
-    with pytest.raises(Malformed, match=why):
+    with pytest.raises(Malformed, match=reason):
         CODEC.unpack(msgpack.packb(data), Message)
 
 

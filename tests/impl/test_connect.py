@@ -344,13 +344,15 @@ def histories(cluster: Path) -> dict[str, list[Operation]]:
     """The operations of forked workers by recipe, from one run in which the leader is killed."""
     try:
         script = Path(__file__).with_name("forked_workers.py")
-        done = subprocess.run([sys.executable, script, cluster], capture_output=True, text=True, timeout=300)
-        assert done.returncode == 0, done.stderr
+        result = subprocess.run(
+            [sys.executable, script, cluster], capture_output=True, text=True, timeout=300
+        )
+        assert result.returncode == 0, result.stderr
         assert sum(local.running(cluster, name) is None for name in NODES) == 1
     finally:
         local.start(cluster, settings.read(cluster), NODES)
     histories = defaultdict(list)
-    for recipe, fields in json.loads(done.stdout):
+    for recipe, fields in json.loads(result.stdout):
         histories[recipe].append(Operation(**fields))
     return dict(histories)
 

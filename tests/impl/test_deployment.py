@@ -26,8 +26,8 @@ ROOT = Path(__file__).parents[2]
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
     """Run a command, and return its exit code and output."""
-    done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return done.exit_code, done.stdout + done.stderr
+    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
+    return result.exit_code, result.stdout + result.stderr
 
 
 @pytest.mark.external
@@ -39,11 +39,11 @@ def test_systemd_accepts_the_unit(tmp_path: Path) -> None:
     assert code == 0
     (tmp_path / "quorate-n1.service").write_text(unit)
     verify = ["systemd-analyze", "verify", "--man=no", str(tmp_path / "quorate-n1.service")]
-    done = subprocess.run(verify, capture_output=True, text=True)
-    assert (done.returncode, [line for line in done.stderr.splitlines() if "quorate" in line]) == (0, [])
+    result = subprocess.run(verify, capture_output=True, text=True)
+    assert (result.returncode, [line for line in result.stderr.splitlines() if "quorate" in line]) == (0, [])
 
 
-def told(systemd: socket.socket, node: subprocess.Popen[str]) -> str:
+def next_notification(systemd: socket.socket, node: subprocess.Popen[str]) -> str:
     """Return the node's next notification to systemd. Fail if the node has exited."""
     systemd.settimeout(1)
     while True:
@@ -65,13 +65,13 @@ def test_the_command_of_the_unit_runs_the_node(tmp_path: Path) -> None:
         environment = {**os.environ, "NOTIFY_SOCKET": str(tmp_path / "notify"), "PYTHONPATH": str(ROOT)}
         command = shlex.split(settings["ExecStart"])
         with subprocess.Popen(command, env=environment, cwd="/", stderr=subprocess.PIPE, text=True) as node:
-            heard = {""}
-            while not {"READY=1", "WATCHDOG=1"} <= heard:
-                heard.add(told(systemd, node))
+            notifications = {""}
+            while not {"READY=1", "WATCHDOG=1"} <= notifications:
+                notifications.add(next_notification(systemd, node))
             assert run("cluster", "health", cluster=folder) == (0, "n1: ok\n")
             node.send_signal(signal.SIGTERM)
-            while "STOPPING=1" not in heard:
-                heard.add(told(systemd, node))
+            while "STOPPING=1" not in notifications:
+                notifications.add(next_notification(systemd, node))
             _, log = node.communicate()
     assert node.returncode == 0
     assert [json.loads(line)["event"] for line in log.splitlines()][-1] == "stops"

@@ -39,8 +39,8 @@ def test_a_node_that_cannot_decode_the_log_still_gets_heartbeats(new: Any, cover
     assert after.log == before.log
     assert SetTimer(Timer.ELECTION) in effects
     (answer,) = (effect.message for effect in effects if isinstance(effect, Send))
-    told, sends = PROTOCOL.receive(ONE, leader, TWO, answer)
-    assert told.next_index == leader.next_index
+    updated, sends = PROTOCOL.receive(ONE, leader, TWO, answer)
+    assert updated.next_index == leader.next_index
     assert not [effect for effect in sends if isinstance(effect, Send)]
 
 

@@ -23,7 +23,7 @@ from specs.consensus.raft.store import StoreServer
 from tests.impl.hosts import NODES, Hosts, parts_of
 from tests.impl.raft_early_entries import RaftCountsUnwritten, RaftEarlyEntries
 from tests.impl.store_nodes import store_parts
-from tests.impl.test_replicated import ONE, THREE, TWO, WRITE, Client, due, leading, started
+from tests.impl.test_replicated import ONE, THREE, TWO, WRITE, Client, due, make_leader, start_server
 
 BEAT = Timeout(Timer.HEARTBEAT)
 
@@ -37,10 +37,10 @@ def test_leaders_that_send_early_lose_nothing() -> None:
 def test_a_leader_that_counts_itself_too_early_loses_a_committed_entry() -> None:
     """This shows that the model can catch such a bug."""
     result = check(RaftCountsUnwritten())
-    assert [one.name for one in result.violated] == ["committed_entries_are_safe"]
+    assert [prop.name for prop in result.violated] == ["committed_entries_are_safe"]
 
 
-def written_together(parts: Parts, *events: Any) -> Batch:
+def collect_batch(parts: Parts, *events: Any) -> Batch:
     """Handle some events, and return the batch of steps that the server would persist in one write."""
     batch = parts.node.handle([Input("", event, Client()) for event in events])
     parts.node.handle(parts.service.before_write(batch), batch=batch)
@@ -49,35 +49,35 @@ def written_together(parts: Parts, *events: Any) -> Batch:
 
 def test_new_entries_are_sent_before_the_write() -> None:
     """They go with the heartbeat after the requests, even if the batch also has replies to earlier entries."""
-    parts = leading(10)
-    batch = written_together(parts, Receive(THREE, AppendReply(1, True, 1)), Request(WRITE), Request(WRITE))
+    parts = make_leader(10)
+    batch = collect_batch(parts, Receive(THREE, AppendReply(1, True, 1)), Request(WRITE), Request(WRITE))
     assert [step.event for step in early_steps(batch)] == [BEAT]
     assert early_steps(batch)[0] is batch.steps[-1]
 
 
 def test_a_new_leader_writes_its_vote_before_it_sends_entries() -> None:
     """Its entries would claim that it leads this term."""
-    parts = started(ONE)
+    parts = start_server(ONE)
     due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
-    batch = written_together(parts, Receive(TWO, VoteReply(1, granted=True)), BEAT)
+    batch = collect_batch(parts, Receive(TWO, VoteReply(1, granted=True)), BEAT)
     assert BEAT in [step.event for step in batch.steps]
     assert early_steps(batch) == ()
 
 
 def test_a_deposed_leader_sends_nothing_early() -> None:
     """Its new term is not on disk yet."""
-    parts = leading(10)
-    batch = written_together(parts, Request(WRITE), BEAT, Receive(TWO, AppendEntries(2, 0, 0, (), 0)))
+    parts = make_leader(10)
+    batch = collect_batch(parts, Request(WRITE), BEAT, Receive(TWO, AppendEntries(2, 0, 0, (), 0)))
     assert early_steps(batch) == ()
 
 
 def test_a_new_snapshot_is_written_first() -> None:
     """This holds even though the snapshot contains only committed entries."""
-    parts = leading(2)
+    parts = make_leader(2)
     due(parts, Request(WRITE), Request(WRITE))
     for other in (TWO, THREE):
         due(parts, Receive(other, AppendReply(1, True, 3)))
-    batch = written_together(parts, Request(WRITE), Timeout(Compaction.COMPACTION))
+    batch = collect_batch(parts, Request(WRITE), Timeout(Compaction.COMPACTION))
     assert early_steps(batch) == ()
 
 
@@ -86,7 +86,7 @@ def test_a_sole_voter_sends_nothing_early() -> None:
     parts = store_parts(ONE, with_store_log(StoreServer)(nodes=1))
     due(parts, *[input_.event for input_ in parts.service.start(parts.node, {})])
     due(parts, Timeout(Timer.ELECTION))
-    batch = written_together(parts, Request(WRITE))
+    batch = collect_batch(parts, Request(WRITE))
     assert BEAT in [step.event for step in batch.steps]
     assert early_steps(batch) == ()
 
@@ -110,13 +110,13 @@ def test_journals_validate_when_a_leader_loses_an_entry_that_it_has_sent(tmp_pat
                 write(changes)
 
         disk.write = write_slowly
-        asked = asyncio.create_task(submit_and_wait(hosts.up["n1"], "", WRITE))
+        task = asyncio.create_task(submit_and_wait(hosts.up["n1"], "", WRITE))
         try:
             await hosts.until(lambda: len(hosts.state("n2").log) > before)
         finally:
             asyncio.get_running_loop().call_soon(write_ends.set)  # the crash comes first
         await hosts.stop("n1")
-        asked.cancel()
+        task.cancel()
         await hosts.start("n1")
         assert len(hosts.state("n1").log) == before
         await hosts.elect("n2")
@@ -137,9 +137,9 @@ def test_journals_validate_when_a_leader_loses_an_entry_that_it_has_sent(tmp_pat
 
 def test_clients_are_answered_during_the_next_write() -> None:
     """Requests that are already committed do not depend on that write."""
-    parts, client = leading(10), Client()
+    parts, client = make_leader(10), Client()
     due(parts, Request(WRITE), client=client)
-    batch = written_together(parts, Receive(TWO, AppendReply(1, True, 2)), Request(WRITE))
+    batch = collect_batch(parts, Receive(TWO, AppendReply(1, True, 2)), Request(WRITE))
     batch.early = early_steps(batch)
     parts.service.during_write(batch)
     assert len(client.heard) == 1
@@ -163,12 +163,12 @@ def test_a_sole_voter_answers_only_after_its_write() -> None:
 
 def test_nothing_is_sent_early_unless_the_journal_has_the_step(tmp_path: Path) -> None:
     """On a full disk the step would be recorded nowhere, so its messages would have no known sender."""
-    parts = leading(1000)
+    parts = make_leader(1000)
     journal = Journal(tmp_path, parts_of("n1").script(), "store", "n1", NODES, most=20_000)
     journal.starts({}, {})
     early = []
     for _ in range(30):
-        batch = written_together(parts, Request(WRITE))
+        batch = collect_batch(parts, Request(WRITE))
         due(parts, Receive(TWO, AppendReply(1, True, len(parts.node.states[""].log))))
         batch.early = batch.steps[-1:]
         journal.add(batch)

@@ -27,7 +27,7 @@ def leased(key: str, lease_ms: int, value: bytes = b"") -> op.Transact:
     return op.Transact((), (op.Write(key, value, lease_ms),))
 
 
-def after(*requests: tuple[int, op.Operation], clock: int = 0) -> machine.State:
+def state_after(*requests: tuple[int, op.Operation], clock: int = 0) -> machine.State:
     """Return the state after some requests, each paired with a clock reading."""
     state = machine.State()
     for read_ms, operation in requests:
@@ -38,10 +38,10 @@ def after(*requests: tuple[int, op.Operation], clock: int = 0) -> machine.State:
 def test_a_key_expires_with_the_first_request_after_its_lease() -> None:
     """Any request triggers the expiry. The deletion gets its own revision, and frees all of the key's space."""
     written = (30, leased("a", 170)), (40, op.Put("b", b""))
-    assert set(after(*written, (199, op.Get("a"))).entries) == {"a", "b"}
-    state = after(*written, (200, op.Get("a")))
+    assert set(state_after(*written, (199, op.Get("a"))).entries) == {"a", "b"}
+    state = state_after(*written, (200, op.Get("a")))
     assert (set(state.entries), state.revision, len(state.ends), len(state.due)) == ({"b"}, 3, 0, 0)
-    assert state.size == after((0, op.Put("b", b""))).size
+    assert state.size == state_after((0, op.Put("b", b""))).size
 
 
 def test_a_write_renews_the_lease_or_ends_it() -> None:
@@ -53,7 +53,7 @@ def test_a_write_renews_the_lease_or_ends_it() -> None:
         (op.Put("a", b""), None),
         (op.Swap("a", b"", b"1"), None),
     ):
-        state = after(first, (500, operation))
+        state = state_after(first, (500, operation))
         for now_ms in range(500, 3000, 100):
             state, _ = machine.apply(state, op.Request(op.Get(""), now_ms))
             assert ("a" in state.entries) is (gone is None or now_ms < gone)
@@ -61,18 +61,18 @@ def test_a_write_renews_the_lease_or_ends_it() -> None:
 
 def test_a_condition_does_not_see_an_expired_key() -> None:
     """Not even in the request with which it expires."""
-    state = after((0, leased("a", 100)))
-    asked = op.Transact((op.Condition("a", 0),), (op.Write("a", b"2"),), ("a",))
-    _, answer = machine.apply(state, op.Request(asked, 100))
+    state = state_after((0, leased("a", 100)))
+    request = op.Transact((op.Condition("a", 0),), (op.Write("a", b"2"),), ("a",))
+    _, answer = machine.apply(state, op.Request(request, 100))
     assert answer == op.Committed(3, (None,))
 
 
 def test_time_between_two_leaders_does_not_count() -> None:
     """The clocks of different leaders are never compared."""
-    state = after((0, leased("a", 100)), clock=1)
-    for clock, read_ms, there in ((2, 10**9, True), (2, 10**9 + 99, True), (2, 10**9 + 100, False)):
+    state = state_after((0, leased("a", 100)), clock=1)
+    for clock, read_ms, exists in ((2, 10**9, True), (2, 10**9 + 99, True), (2, 10**9 + 100, False)):
         state, _ = machine.apply(state, op.Request(op.Get(""), read_ms, clock=clock))
-        assert ("a" in state.entries) is there
+        assert ("a" in state.entries) is exists
 
 
 Step = tuple[int, str, int]
@@ -99,11 +99,11 @@ def test_a_key_lives_for_its_lease_and_at_most_one_tick_longer(steps: list[Step]
 
 def test_the_leader_logs_the_time_when_a_lease_is_due() -> None:
     """It also does so if the log has no reading of its clock yet. Otherwise it writes nothing."""
-    assert wait_ms(after((5, op.Put("a", b""))), 0, 10) is None
-    state = after((1030, leased("a", 170)), clock=7)
+    assert wait_ms(state_after((5, op.Put("a", b""))), 0, 10) is None
+    state = state_after((1030, leased("a", 170)), clock=7)
     assert [wait_ms(state, 7, read_ms) for read_ms in (1030, 1100, 1230, 5000)] == [200, 130, 0, 0]
     assert wait_ms(state, 8, 0) == 0
-    assert wait_ms(after((0, leased("a", 10**9))), 0, 0) == (LOOKAHEAD_TICKS + 1) * TICK_MS
+    assert wait_ms(state_after((0, leased("a", 10**9))), 0, 0) == (LOOKAHEAD_TICKS + 1) * TICK_MS
 
 
 class Silent:
@@ -117,8 +117,8 @@ class Silent:
 
 
 def test_a_key_expires_on_all_nodes_without_client_writes() -> None:
-    subject, chance = SimulatedStore(), Random(1)
-    cluster = Cluster(subject.parts, subject.nodes, subject.pace(chance), NONE, chance, Silent())
+    subject, rng = SimulatedStore(), Random(1)
+    cluster = Cluster(subject.parts, subject.nodes, subject.pace(rng), NONE, rng, Silent())
     cluster.start([])
     history: list[Any] = []
     done = subject.begin(cluster, [(0, leased("k", 400, b"v"))], history)
@@ -146,11 +146,9 @@ def test_the_history_check_catches_a_read_of_an_expired_key(monkeypatch: pytest.
     subject = load_target("store", ()).subject
     for seed in range(40):
         old.clear()
-        chance = Random(seed)
+        rng = Random(seed)
         reads = op.Get("x"), op.Get("x"), op.Transact((), (), ("x",))
-        work = tuple(
-            (place % 3, chance.choice([leased("x", 20, b"%d" % place), *reads])) for place in range(30)
-        )
+        work = tuple((index % 3, rng.choice([leased("x", 20, b"%d" % index), *reads])) for index in range(30))
         run = play(subject, evolve(schedule(subject, seed, Faults(), 4), work=work))
         if "store" in (find_violation(run.history) or ""):
             return

@@ -29,8 +29,8 @@ NODES = ("n1", "n2", "n3")
 
 def run(*arguments: str) -> tuple[int, str]:
     """Run a command, and return its exit code and output."""
-    done = CliRunner().invoke(group, arguments, prog_name="quorate")
-    return done.exit_code, done.stdout + done.stderr
+    result = CliRunner().invoke(group, arguments, prog_name="quorate")
+    return result.exit_code, result.stdout + result.stderr
 
 
 def start(folder: Path, *names: str) -> None:
@@ -53,8 +53,8 @@ def test_a_running_store_can_be_exported(folders: Path) -> None:
     start(old, "n1")
     with StoreClient(old) as client:
         revision = client.put("key", b"value").json()["revision"]
-    told = f"wrote {file}: 1 key, 1 session, up to revision {revision}\n"
-    assert run("cluster", "export", "--cluster", str(old), file) == (0, told)
+    expected = f"wrote {file}: 1 key, 1 session, up to revision {revision}\n"
+    assert run("cluster", "export", "--cluster", str(old), file) == (0, expected)
     assert run("cluster", "init", "--cluster", str(new), "--from", file, "--nodes", "1")[0] == 0
     start(new, "n1")
     assert run("kv", "get", "key", "--cluster", str(new)) == (0, "value\n")
@@ -77,18 +77,21 @@ def test_a_new_cluster_continues_where_the_old_one_stopped(folders: Path) -> Non
         with Client(old) as anybody, (folders / node).open("wb") as out:
             anybody._order.sort(key=lambda url, node=node: url != anybody.urls[node])  # type: ignore[misc]
             assert fetch(anybody, out)["counts"] == {"entries": 1, "counters": 1, "locks": 1, "sessions": 1}
-    code, told = run("cluster", "export", "--cluster", str(old), file)
-    assert (code, told) == (0, f"wrote {file}: 1 key, 1 counter, 1 lock, 1 session, up to revision {token}\n")
+    code, output = run("cluster", "export", "--cluster", str(old), file)
+    assert (code, output) == (
+        0,
+        f"wrote {file}: 1 key, 1 counter, 1 lock, 1 session, up to revision {token}\n",
+    )
     local.stop(old, NODES)
-    code, told = run("cluster", "export", "--cluster", str(old), file, "--from-folder", str(old), "--force")
-    assert (code, "no acknowledged write is missing" in told) == (0, True)
+    code, output = run("cluster", "export", "--cluster", str(old), file, "--from-folder", str(old), "--force")
+    assert (code, "no acknowledged write is missing" in output) == (0, True)
 
     assert run("cluster", "init", "--cluster", str(new), "--from", file)[0] == 0
     for lost in (new / "n3").glob("node.db*"):
         lost.unlink()
     start(new, "n1", "n2")
-    code, told = run("cluster", "start", "--cluster", str(new))
-    assert (code, "acknowledged writes are lost" in " ".join(told.split())) == (2, True)
+    code, output = run("cluster", "start", "--cluster", str(new))
+    assert (code, "acknowledged writes are lost" in " ".join(output.split())) == (2, True)
     with StoreClient(new) as client:
         client._idle_sessions.get().append(Session(session.id, session.serial - 1))
         assert client.acquire("lock", "ann", 600_000).json()["token"] == token  # the same request again
@@ -104,21 +107,21 @@ def test_an_export_without_a_majority_fails_with_advice(folders: Path) -> None:
     """No file is left behind."""
     make(folders / "old", NODES, "store")
     start(folders / "old", "n1")
-    code, told = run("cluster", "export", "--cluster", str(folders / "old"), str(folders / "file"))
-    assert (code, "--from-folder" in told, (folders / "file").exists()) == (3, True, False)
-    code, told = run("cluster", "export", "--from-folder", str(folders / "old"), str(folders / "file"))
-    assert (code, "is running" in told, (folders / "file").exists()) == (2, True, False)
+    code, output = run("cluster", "export", "--cluster", str(folders / "old"), str(folders / "file"))
+    assert (code, "--from-folder" in output, (folders / "file").exists()) == (3, True, False)
+    code, output = run("cluster", "export", "--from-folder", str(folders / "old"), str(folders / "file"))
+    assert (code, "is running" in output, (folders / "file").exists()) == (2, True, False)
 
 
 @pytest.mark.parametrize("service", ["two-phase-bank", "failure-detector"])
 def test_other_services_refuse_export_and_import_with_advice(service: str, tmp_path: Path) -> None:
     make(tmp_path / "old", NODES, service)
-    code, told = run("cluster", "export", "--cluster", str(tmp_path / "old"), str(tmp_path / "file"))
-    assert (code, "copy the whole folder of the cluster" in " ".join(told.split())) == (2, True)
+    code, output = run("cluster", "export", "--cluster", str(tmp_path / "old"), str(tmp_path / "file"))
+    assert (code, "copy the whole folder of the cluster" in " ".join(output.split())) == (2, True)
     (tmp_path / "file").write_bytes(b"".join(lines(State(), build_header(State(), {}))))
     begin = ("cluster", "init", "--from", str(tmp_path / "file"), "--service", service)
-    code, told = run(*begin, "--cluster", str(tmp_path / "new"))
-    assert (code, "cannot be initialised from an export" in told, (tmp_path / "new").exists()) == (
+    code, output = run(*begin, "--cluster", str(tmp_path / "new"))
+    assert (code, "cannot be initialised from an export" in output, (tmp_path / "new").exists()) == (
         2,
         True,
         False,

@@ -25,7 +25,7 @@ from specs.store import machine
 from specs.store import operations as op
 
 
-def after(*operations: op.Operation, sessions: int = 0) -> machine.State:
+def state_after(*operations: op.Operation, sessions: int = 0) -> machine.State:
     """The state after some operations, each in a session of its own if there are any."""
     state = machine.State()
     for _ in range(sessions):
@@ -38,7 +38,7 @@ def after(*operations: op.Operation, sessions: int = 0) -> machine.State:
 
 
 KEYS = ("a", "", "é\u2028\n", '"quoted"', "\N{SNOWMAN}" * 3)
-STATE = after(
+STATE = state_after(
     *(
         op.Put(key, value)
         for key, value in zip(KEYS, (b"", b"text", b"\xff\0", b"\n", "ü".encode()), strict=True)
@@ -55,7 +55,7 @@ STATE = after(
 )
 
 
-def exported(state: machine.State = STATE) -> bytes:
+def export_bytes(state: machine.State = STATE) -> bytes:
     """Return the contents of an export file for a state."""
     return b"".join(lines(state, build_header(state, {"cluster": "that"})))
 
@@ -64,18 +64,18 @@ def test_a_file_has_the_whole_state(tmp_path: Path) -> None:
     """This includes strings with line breaks, binary values, and each type of answer that sessions cache."""
     assert len({type(session.answer) for session in STATE.sessions.content.values()}) >= 7
     for state in (STATE, machine.State()):
-        (tmp_path / "file").write_bytes(exported(state))
-        found = read(str(tmp_path / "file"))
-        assert found.state == state
-        assert found.head["cluster"] == "that"
+        (tmp_path / "file").write_bytes(export_bytes(state))
+        export = read(str(tmp_path / "file"))
+        assert export.state == state
+        assert export.head["cluster"] == "that"
 
 
 def test_each_item_is_one_readable_json_line() -> None:
     """The field names are those that the commands use."""
-    found = [json.loads(line) for line in exported().splitlines()]
-    assert {"entry": "a", "value": "", "revision": 21} in found
-    assert {"counter": "counter", "value": -(1 << 62)} in found
-    assert found[0]["counts"] == {"entries": 5, "counters": 1, "locks": 1, "sessions": 20}
+    records = [json.loads(line) for line in export_bytes().splitlines()]
+    assert {"entry": "a", "value": "", "revision": 21} in records
+    assert {"counter": "counter", "value": -(1 << 62)} in records
+    assert records[0]["counts"] == {"entries": 5, "counters": 1, "locks": 1, "sessions": 20}
 
 
 def test_each_table_has_its_own_tag() -> None:
@@ -88,39 +88,41 @@ def test_each_table_has_its_own_tag() -> None:
 
 def test_unused_fields_are_omitted() -> None:
     """A version that does not know such a field can then still read the file."""
-    (session,) = (line for line in exported(after(sessions=1)).splitlines() if line.startswith(b'{"session"'))
+    (session,) = (
+        line for line in export_bytes(state_after(sessions=1)).splitlines() if line.startswith(b'{"session"')
+    )
     assert b"digest" not in session
 
 
 @pytest.mark.parametrize("pack", [gzip.compress, bz2.compress, lzma.compress])
 def test_a_compressed_file_can_be_read(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
     """A truncated one is reported as damaged."""
-    (tmp_path / "file").write_bytes(pack(exported()))
+    (tmp_path / "file").write_bytes(pack(export_bytes()))
     assert read(str(tmp_path / "file")).state == STATE
-    (tmp_path / "file").write_bytes(pack(exported())[:-20])
+    (tmp_path / "file").write_bytes(pack(export_bytes())[:-20])
     with pytest.raises(CallError, match="is damaged"):
         read(str(tmp_path / "file"))
 
 
 def test_standard_input_and_pipes_can_be_read(monkeypatch: pytest.MonkeyPatch) -> None:
     """As in `--from <(ssh backups cat monday.jsonl)`."""
-    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(exported())))
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(export_bytes())))
     assert read("-").state == STATE
     reads, writes = os.pipe()
-    os.write(writes, exported())
+    os.write(writes, export_bytes())
     os.close(writes)
     assert read(f"/dev/fd/{reads}").state == STATE
     os.close(reads)
 
 
-def signed(text: bytes) -> bytes:
+def add_checksum(text: bytes) -> bytes:
     """Append a valid checksum line."""
     from hashlib import sha256
 
     return text + last_line(sha256(text).hexdigest())
 
 
-EXPORTED = exported()
+EXPORTED = export_bytes()
 FIRST, SECOND, *_, LAST = EXPORTED.splitlines(keepends=True)
 WHOLE = EXPORTED.removesuffix(LAST)
 BAD = {
@@ -138,24 +140,24 @@ BAD = {
     "changed": (EXPORTED.replace(b"text", b"tent"), "export/damaged", "do not match the checksum"),
     "without a line": (EXPORTED.replace(SECOND, b""), "export/damaged", "do not match the checksum"),
     "another format": (
-        signed(WHOLE.replace(b"export/1", b"export/2")),
+        add_checksum(WHOLE.replace(b"export/1", b"export/2")),
         "export/newer",
         "The file has format version 2",
     ),
-    "another table": (signed(WHOLE.replace(b'{"counter"', b'{"tree"')), "export/newer", "tree"),
-    "another field": (signed(WHOLE.replace(b'"until_ms"', b'"until"')), "export/newer", "line 8"),
-    "another answer": (signed(WHOLE.replace(b'"Written"', b'"Woven"')), "export/newer", "Woven"),
-    "another state": (signed(WHOLE.replace(b'"now_ms"', b'"today"')), "export/newer", "today"),
-    "other counts": (signed(WHOLE.replace(b'"locks": 1', b'"locks": 0')), "export/newer", "counts"),
-    "too large": (exported(evolve(STATE, size=200 << 20)), "export/too-large", "at most 128 MiB"),
+    "another table": (add_checksum(WHOLE.replace(b'{"counter"', b'{"tree"')), "export/newer", "tree"),
+    "another field": (add_checksum(WHOLE.replace(b'"until_ms"', b'"until"')), "export/newer", "line 8"),
+    "another answer": (add_checksum(WHOLE.replace(b'"Written"', b'"Woven"')), "export/newer", "Woven"),
+    "another state": (add_checksum(WHOLE.replace(b'"now_ms"', b'"today"')), "export/newer", "today"),
+    "other counts": (add_checksum(WHOLE.replace(b'"locks": 1', b'"locks": 0')), "export/newer", "counts"),
+    "too large": (export_bytes(evolve(STATE, size=200 << 20)), "export/too-large", "at most 128 MiB"),
 }
 
 
 @pytest.mark.parametrize("name", BAD)
 def test_a_bad_file_is_rejected_with_the_cause_and_advice(name: str, tmp_path: Path) -> None:
-    content, code, why = BAD[name]
+    content, code, reason = BAD[name]
     (tmp_path / "file").write_bytes(content)
-    with pytest.raises(CallError, match=why) as refused:
+    with pytest.raises(CallError, match=reason) as refused:
         read(str(tmp_path / "file"))
     assert refused.value.problem.code == code
     assert refused.value.problem.instead
@@ -167,19 +169,19 @@ def test_an_unreadable_path_is_rejected(tmp_path: Path) -> None:
             read(str(file))
 
 
-def harmed(content: bytes, chance: Random) -> bytes:
+def corrupt(content: bytes, rng: Random) -> bytes:
     """Return the contents with random damage."""
-    place, end = sorted(chance.randrange(len(content)) for _ in range(2))
-    others = bytes(chance.randrange(256) for _ in range(chance.randrange(1, 9)))
-    return chance.choice(
+    start, end = sorted(rng.randrange(len(content)) for _ in range(2))
+    others = bytes(rng.randrange(256) for _ in range(rng.randrange(1, 9)))
+    return rng.choice(
         (
-            content[:place],
-            content[place:],
-            content[:place] + content[end:],
-            content[:end] + content[place:],
-            content[:place] + others + content[place:],
-            content[:place] + others + content[place + len(others) :],
-            content[:place] + bytes([content[place] ^ 1 << chance.randrange(8)]) + content[place + 1 :],
+            content[:start],
+            content[start:],
+            content[:start] + content[end:],
+            content[:end] + content[start:],
+            content[:start] + others + content[start:],
+            content[:start] + others + content[start + len(others) :],
+            content[:start] + bytes([content[start] ^ 1 << rng.randrange(8)]) + content[start + 1 :],
         )
     )
 
@@ -187,13 +189,13 @@ def harmed(content: bytes, chance: Random) -> bytes:
 @pytest.mark.parametrize("resigned", [False, True])
 def test_no_damage_goes_unnoticed(resigned: bool, tmp_path: Path) -> None:
     """A damaged file is rejected or reads as the original. With a recomputed checksum, it still causes no crash."""
-    chance, refused = Random(7), 0
+    rng, refused = Random(7), 0
     for _ in range(300):
-        content = signed(harmed(WHOLE, chance)) if resigned else harmed(EXPORTED, chance)
+        content = add_checksum(corrupt(WHOLE, rng)) if resigned else corrupt(EXPORTED, rng)
         (tmp_path / "file").write_bytes(content)
         try:
-            found = read(str(tmp_path / "file")).state
-            assert resigned or found == STATE
+            state = read(str(tmp_path / "file")).state
+            assert resigned or state == STATE
         except CallError:
             refused += 1
     assert refused > 150
@@ -236,6 +238,6 @@ def test_an_existing_file_is_replaced_only_with_force(tmp_path: Path) -> None:
     check_new(file, force=True)
     with pytest.raises(CallError, match="--force"):
         check_new(file, force=False)
-    for wrong, why in ((tmp_path, "it is a folder"), (tmp_path / "none" / "file", "there is no folder")):
-        with pytest.raises(CallError, match=why):
+    for wrong, reason in ((tmp_path, "it is a folder"), (tmp_path / "none" / "file", "there is no folder")):
+        with pytest.raises(CallError, match=reason):
             check_new(wrong, force=True)

@@ -125,7 +125,9 @@ def test_revisions_stay_exact_as_json_numbers(now_us: int) -> None:
     assert revision <= MAX_TIME_US + 1000 * LAP < SMALL
 
 
-async def asked(hosts: Hosts, leader: str, operation: op.Operation, session: int = 0, serial: int = 0) -> Any:
+async def submit(
+    hosts: Hosts, leader: str, operation: op.Operation, session: int = 0, serial: int = 0
+) -> Any:
     """Submit an operation to the leader, and return the answer."""
     command = encode_command(operation, read_ms=0, clock=0, session=session, serial=serial)
     answer = asyncio.create_task(submit_and_wait(hosts.up[leader], "", command))
@@ -134,7 +136,7 @@ async def asked(hosts: Hosts, leader: str, operation: op.Operation, session: int
     return await answer
 
 
-def begun_in(folder: Path, state: machine.State) -> Path:
+def seeded_cluster(folder: Path, state: machine.State) -> Path:
     """Create a cluster that is seeded with a state."""
     make(folder, NODES, "store", begin=lambda cluster: seed_nodes(folder, cluster, state))
     return folder
@@ -145,18 +147,18 @@ def test_clients_of_the_old_cluster_keep_working(tmp_path: Path) -> None:
 
     async def run() -> None:
         state = skip_revisions(old_state())
-        hosts = Hosts(begun_in(tmp_path / "new", state))
+        hosts = Hosts(seeded_cluster(tmp_path / "new", state))
         await hosts.start(*NODES)
         await hosts.elect("n2")
         entry, lock = state.entries["key"], state.locks["lock"]
         assert entry is not None
         assert lock is not None
-        written = await asked(hosts, "n2", op.Put("key", b"again", revision=entry.revision), 1, 2)
+        written = await submit(hosts, "n2", op.Put("key", b"again", revision=entry.revision), 1, 2)
         assert written.revision == state.revision + 1
-        assert await asked(hosts, "n2", op.Put("key", b"again", revision=entry.revision), 1, 2) == written
-        assert isinstance(await asked(hosts, "n2", op.Acquire("lock", "bob", 1000)), op.Held)
-        assert await asked(hosts, "n2", op.Release("lock", lock.token)) == op.Released(released=True)
-        granted = await asked(hosts, "n2", op.Acquire("lock", "bob", 1000))
+        assert await submit(hosts, "n2", op.Put("key", b"again", revision=entry.revision), 1, 2) == written
+        assert isinstance(await submit(hosts, "n2", op.Acquire("lock", "bob", 1000)), op.Held)
+        assert await submit(hosts, "n2", op.Release("lock", lock.token)) == op.Released(released=True)
+        granted = await submit(hosts, "n2", op.Acquire("lock", "bob", 1000))
         assert granted.token > lock.token + MIN_GAP
         await hosts.stop(*NODES)
 
@@ -168,17 +170,17 @@ def test_a_node_that_starts_late_catches_up(late: str, tmp_path: Path) -> None:
     """This also works if its database was deleted. It is not elected before it has caught up."""
 
     async def run() -> None:
-        folder = begun_in(tmp_path / "new", old_state())
+        folder = seeded_cluster(tmp_path / "new", old_state())
         if late == "empty":
             for file in (folder / "n3").glob("node.db*"):
                 file.unlink()
         hosts = Hosts(folder)
         await hosts.start("n1", "n2")
         await hosts.elect("n1")
-        await asked(hosts, "n1", op.Put("key", b"new"))
+        await submit(hosts, "n1", op.Put("key", b"new"))
         await hosts.start("n3")
         hosts.fires("n3", Timer.ELECTION)
-        await asked(hosts, "n1", op.Add("counter", 1))
+        await submit(hosts, "n1", op.Add("counter", 1))
         while hosts.up["n3"].service.applied != hosts.up["n1"].service.applied:  # type: ignore[attr-defined]
             hosts.fires("n1", Timer.HEARTBEAT)  # also carries the commit index
             await asyncio.sleep(0.01)
@@ -194,5 +196,5 @@ def test_nothing_is_left_if_the_data_cannot_be_written(
     """A half-created cluster would block the next attempt."""
     monkeypatch.setattr(first_snapshot, "records", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
-        begun_in(tmp_path / "new", old_state())
+        seeded_cluster(tmp_path / "new", old_state())
     assert not (tmp_path / "new").exists()

@@ -41,7 +41,7 @@ class Wire:
         await asyncio.sleep(0)
 
 
-async def written(*between: bytes) -> list[bytes]:
+async def write_frames(*between: bytes) -> list[bytes]:
     """The frames of a long message, and of short ones that are written while it is sent."""
     wire = Wire()
     writer = FrameWriter(wire)  # type: ignore[arg-type]  # it is all that is needed
@@ -68,22 +68,22 @@ async def read(sent: Sequence[bytes]) -> tuple[list[tuple[FrameType, bytes]], in
 
     stream.feed_data(b"".join(sent))
     stream.feed_eof()
-    reader, found = FrameReader(stream, alive), []
+    reader, frames = FrameReader(stream, alive), []
     try:
         while True:
-            found.append(await reader.next())
+            frames.append(await reader.next())
     except asyncio.IncompleteReadError:
-        return found, signs
+        return frames, signs
 
 
 def test_short_messages_pass_between_the_chunks_of_a_long_one() -> None:
     """The short ones arrive first. Each chunk counts as a sign that the peer is alive."""
 
     async def talk() -> None:
-        sent = await written(b"vote", b"heartbeat")
+        sent = await write_frames(b"vote", b"heartbeat")
         assert max(map(len, sent)) == CHUNK_BYTES + HEADER
-        found, signs = await read(sent)
-        assert [data for _, data in found] == [b"vote", b"heartbeat", LONG]
+        frames, signs = await read(sent)
+        assert [data for _, data in frames] == [b"vote", b"heartbeat", LONG]
         assert signs == PIECES
 
     asyncio.run(talk())
@@ -119,7 +119,7 @@ def test_inconsistent_chunks_are_malformed(name: str) -> None:
 
     async def talk() -> None:
         with pytest.raises(Malformed):
-            await read(DAMAGES[name](await written()))
+            await read(DAMAGES[name](await write_frames()))
 
     asyncio.run(talk())
 
@@ -134,29 +134,29 @@ def test_a_chunked_message_has_the_same_size_limit_as_a_single_frame(monkeypatch
 def test_a_damaged_stream_never_yields_a_corrupt_long_message() -> None:
     """Frames are dropped, duplicated, reordered, truncated and altered at random."""
 
-    async def talk(chance: Random) -> None:
-        sent = await written(b"vote")
-        for _ in range(chance.randint(1, 3)):
-            place = chance.randrange(len(sent))
-            match chance.randrange(5):
+    async def talk(rng: Random) -> None:
+        sent = await write_frames(b"vote")
+        for _ in range(rng.randint(1, 3)):
+            index = rng.randrange(len(sent))
+            match rng.randrange(5):
                 case 0:
-                    del sent[place]
+                    del sent[index]
                 case 1:
-                    sent.insert(chance.randrange(len(sent)), sent[place])
+                    sent.insert(rng.randrange(len(sent)), sent[index])
                 case 2:
-                    sent[place] = sent[place][: chance.randrange(len(sent[place]))]
+                    sent[index] = sent[index][: rng.randrange(len(sent[index]))]
                 case 3:
-                    sent[place] = sent[place][:4] + bytes([sent[place][4] ^ 1]) + sent[place][5:]
+                    sent[index] = sent[index][:4] + bytes([sent[index][4] ^ 1]) + sent[index][5:]
                 case 4:
-                    sent[place] = chance.randbytes(chance.randint(1, 100))
+                    sent[index] = rng.randbytes(rng.randint(1, 100))
             if not sent:
                 break
         try:
-            found, _ = await read(sent)
+            frames, _ = await read(sent)
         except Malformed:
             return
         assert all(
-            data == LONG for holds, data in found if holds is FrameType.MESSAGE and len(data) > CHUNK_BYTES
+            data == LONG for holds, data in frames if holds is FrameType.MESSAGE and len(data) > CHUNK_BYTES
         )
 
     async def talk_often() -> None:

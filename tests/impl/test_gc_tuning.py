@@ -43,7 +43,7 @@ def test_only_a_slow_collection_freezes_its_survivors(pauses, monkeypatch, pause
 @pytest.mark.parametrize("while_open", [SLOW, QUICK], ids=["frozen while open", "frozen afterwards"])
 def test_few_closed_connections_stay_frozen(pauses, monkeypatch, while_open):
     monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 3)
-    ended, most = WeakSet(), 0
+    ended, peak = WeakSet(), 0
     for _ in range(10):
         connection, began = Cycle(), pauses.collections
         ended.add(connection)
@@ -53,8 +53,8 @@ def test_few_closed_connections_stay_frozen(pauses, monkeypatch, while_open):
         del connection
         pauses.connection_closed(began)
         gc.collect(0)
-        most = max(most, len(ended))
-    assert 3 <= most <= 4
+        peak = max(peak, len(ended))
+    assert 3 <= peak <= 4
 
 
 def test_short_connections_cause_no_unfreeze(pauses, monkeypatch):

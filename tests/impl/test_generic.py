@@ -63,7 +63,7 @@ def test_a_spec_runs_survives_kills_and_refuses_other_types(folder: Path) -> Non
     with Client(folder, node="n1") as client, ThreadPoolExecutor(4) as pool:
         bodies = [{"request": {"Put": {"number": number}}} for number in range(1, 9)]
         responses = pool.map(lambda body: client.persist("POST", "/v1/requests", json=body), bodies)
-        assert [each.json()["reply"]["stamp"]["number"] for each in responses] == [*range(1, 9)]
+        assert [response.json()["reply"]["stamp"]["number"] for response in responses] == [*range(1, 9)]
     paint = "Paint({s1: RED, n2: Colour.BLUE, s3: RED}, (1, 'none'))"
     assert run("cluster", "request", paint) == (0, "n1: Stored(stamp=Stamp(node=s1, number=0))")
     assert run("cluster", "request", "--node", "n1", paint) == (1, "n1: refused")
@@ -72,11 +72,14 @@ def test_a_spec_runs_survives_kills_and_refuses_other_types(folder: Path) -> Non
     assert "Put(number=0..99); Paint(" in output
 
     before = run("cluster", "state", "--json", "n1")
-    for how, why in {"raise": "ValueError: boom", "mistype": "`numbers` does not match its type"}.items():
-        code, output = run("cluster", "request", f"Explode({how!r})")
+    for fault, explanation in {
+        "raise": "ValueError: boom",
+        "mistype": "`numbers` does not match its type",
+    }.items():
+        code, output = run("cluster", "request", f"Explode({fault!r})")
         assert code == 1
-        assert why in output
-        assert why in (folder / "n1" / "log.jsonl").read_text()
+        assert explanation in output
+        assert explanation in (folder / "n1" / "log.jsonl").read_text()
     assert run("cluster", "stop", "--kill", "n1")[0] == run("cluster", "start")[0] == 0
     assert run("cluster", "state", "--json", "n1") == before
     assert sorted(json.loads(before[1])["n1"]["state"]["numbers"]) == [*range(9)]
@@ -305,7 +308,7 @@ def test_a_reply_that_names_its_request_is_the_answer_after_a_crash(folder: Path
     with Client(folder, node="n1") as client:
         bodies = [{"text": "Take()"}, {"request": {}}, {"text": "Take(id=1)"}, {"request": {"id": 1}}]
         replies = [client.persist("POST", "/v1/requests", json=body).json()["reply"] for body in bodies]
-    assert len({each["id"] for each in replies}) == len({each["number"] for each in replies}) == 4
+    assert len({reply["id"] for reply in replies}) == len({reply["number"] for reply in replies}) == 4
     run("cluster", "stop")
     code, output = run("validate", SPECS / "tickets.py", *(folder / name / "journal.jsonl" for name in NODES))
     assert code == 0, output

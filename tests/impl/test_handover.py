@@ -41,11 +41,11 @@ def test_a_leadership_transfer_does_not_end_watches(tmp_path: Path) -> None:
         cluster = Hosts(tmp_path)
         await cluster.start(*NODES, journal=False)
         await cluster.elect("n1")
-        watchers, found = cluster.up["n1"].service.watchers, []  # type: ignore[attr-defined]  # it is that of the store
+        watchers, endings = cluster.up["n1"].service.watchers, []  # type: ignore[attr-defined]  # it is that of the store
         for end in (server.transfer_leadership, server.prepare_shutdown):
             await end(cluster.up["n1"])
-            found.append(watchers.ended)
+            endings.append(watchers.ended)
         await cluster.stop(*NODES)
-        return found
+        return endings
 
     assert asyncio.run(ended()) == [False, True]

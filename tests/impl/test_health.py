@@ -18,7 +18,7 @@ from impl.services.registry import SERVICES
 from impl.services.store import leadership
 from specs.consensus.raft.server import Timer
 from tests.impl.hosts import NODES, Hosts
-from tests.impl.test_web import asked
+from tests.impl.test_web import send_request
 
 
 def test_a_node_is_ready_while_it_leads_or_hears_a_leader(tmp_path: Path) -> None:
@@ -28,8 +28,8 @@ def test_a_node_is_ready_while_it_leads_or_hears_a_leader(tmp_path: Path) -> Non
         hosts = Hosts(tmp_path)
 
         def vitals(name: str) -> Vitals:
-            found: Vitals = hosts.up[name].service.vitals(hosts.up[name])  # type: ignore[attr-defined]
-            return found
+            result: Vitals = hosts.up[name].service.vitals(hosts.up[name])  # type: ignore[attr-defined]
+            return result
 
         await hosts.start(*NODES)
         assert {vitals(name).trouble for name in NODES} == {"there is no leader"}
@@ -67,7 +67,7 @@ def test_each_change_of_leader_is_logged_once() -> None:
         return Server
 
     seen = leadership.Leadership("n1", {1: "n1", 2: "n2"}.get, log)
-    for state, heard in [
+    for state, last_contact in [
         (server("follower", 0), None),
         (server("follower", 1, hears=True), 2),
         (server("follower", 1, hears=True), 2),
@@ -79,12 +79,14 @@ def test_each_change_of_leader_is_logged_once() -> None:
         (server("follower", 2), 2),
         (server("follower", 3, hears=True), 2),
     ]:
-        seen.observe(state, heard)
+        seen.observe(state, last_contact)
     assert lines == ["follows n2 1", "leads 2", "leads no more 2", "follows n2 3"]
     assert seen.changes == 3
 
 
-def checked(path: str, vitals: Vitals, write_began: float | None = None, **memories: Any) -> httpx.Response:
+def get_health(
+    path: str, vitals: Vitals, write_began: float | None = None, **memories: Any
+) -> httpx.Response:
     """Request a health path without a token, and return the response."""
     host: Any = SimpleNamespace(metrics=NodeMetrics(write_began=write_began, memories=lambda: memories))
     transport = httpx.ASGITransport(application("", "", [], host, dict, "secret", lambda: vitals))
@@ -110,34 +112,34 @@ def test_health_checks_need_no_token() -> None:
         (LEADS, Vitals(leads=False), 503, "not ready: another node leads\n"),
         (LEADS, ill, 503, "not ready: there is no leader\n"),
     ]:
-        answer = checked(path, vitals)
+        answer = get_health(path, vitals)
         assert (answer.status_code, answer.text, answer.headers["connection"]) == (status, text, "close")
-    assert checked("/metrics", well).status_code == 401
+    assert get_health("/metrics", well).status_code == 401
 
 
 def test_a_node_whose_disk_hangs_is_not_ready() -> None:
     """This applies to a leader too. A write that has only just started is not a problem."""
     now = time.perf_counter()
     leads = Vitals(leads=True, has_leader=True)
-    assert checked(LEADS, leads, now).status_code == 200
+    assert get_health(LEADS, leads, now).status_code == 200
     for path in (READY, LEADS):
-        answer = checked(path, leads, now - 60)
+        answer = get_health(path, leads, now - 60)
         assert (answer.status_code, answer.text) == (503, "not ready: the disk does not answer\n")
-    assert checked(LIVE, leads, now - 60).status_code == 200
+    assert get_health(LIVE, leads, now - 60).status_code == 200
 
 
 def test_a_node_that_has_lost_its_data_names_the_remedy() -> None:
     """Waiting for a leader would not help. Data loss on another node does not affect this node's health."""
-    ill, why = Vitals("there is no leader"), "has lost its data: quorate cluster replace n2"
-    refused = checked(READY, ill, role="refused", refused={"n2": why})
-    assert (refused.status_code, refused.text) == (503, f"not ready: it {why}\n")
-    assert checked(READY, ill, refused={"n2": why}).text == "not ready: there is no leader\n"
-    assert checked(READY, Vitals(), refused={"n2": why}).status_code == 200
+    ill, reason = Vitals("there is no leader"), "has lost its data: quorate cluster replace n2"
+    refused = get_health(READY, ill, role="refused", refused={"n2": reason})
+    assert (refused.status_code, refused.text) == (503, f"not ready: it {reason}\n")
+    assert get_health(READY, ill, refused={"n2": reason}).text == "not ready: there is no leader\n"
+    assert get_health(READY, Vitals(), refused={"n2": reason}).status_code == 200
 
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_the_openapi_document_says_which_paths_need_no_token(service: str) -> None:
-    paths = asked(service, "GET", "/openapi.json").json()["paths"]
-    free = {path for path, said in paths.items() if said.get("get", {}).get("security") == []}
+    paths = send_request(service, "GET", "/openapi.json").json()["paths"]
+    free = {path for path, expected in paths.items() if expected.get("get", {}).get("security") == []}
     assert free == {LIVE, READY, LEADS}
     assert "401" not in paths[READY]["get"]["responses"]

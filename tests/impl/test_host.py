@@ -25,7 +25,7 @@ LONG = AppendEntries(1, 0, 0, (Entry(1, COMMAND),), 0)
 MOST = MAX_BYTES // len(COMMAND)
 
 
-def host_of(number: int, disk: SQLiteDisk, folder: Path) -> Host:
+def make_host(number: int, disk: SQLiteDisk, folder: Path) -> Host:
     """A node of the store that sends nothing."""
     parts = store_parts(Server(number))
     return Host(
@@ -45,17 +45,17 @@ def test_the_inbox_of_a_slow_node_is_limited_in_bytes(
         ports = zip(("n1", "n2"), free_ports(2), strict=True)
         peers = {name: Address("127.0.0.1", port) for name, port in ports}
         disks = [SQLiteDisk(tmp_path / name) for name in peers]
-        hosts = [host_of(number, disk, tmp_path) for number, disk in enumerate(disks, 1)]
-        one, two = (
+        hosts = [make_host(number, disk, tmp_path) for number, disk in enumerate(disks, 1)]
+        first, two = (
             Links(name, peers, Security(None, None), CODEC, Message, host, lambda *_, **__: None)
             for name, host in zip(peers, hosts, strict=True)
         )
-        for links in (one, two):
+        for links in (first, two):
             await links.open(peers[links.me])
 
         async def send(times: int) -> None:
             for _ in range(times):
-                one.send("n2", "", LONG)
+                first.send("n2", "", LONG)
                 await asyncio.sleep(0.005)
 
         try:
@@ -68,7 +68,7 @@ def test_the_inbox_of_a_slow_node_is_limited_in_bytes(
                 while two.traffic.received == MOST:
                     await send(1)
         finally:
-            await one.close()
+            await first.close()
             await two.close()
             for disk in disks:
                 disk.close()

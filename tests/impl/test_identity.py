@@ -35,12 +35,12 @@ class Machine:
 
     def hears(self, other: Machine) -> None:
         """Another node introduces itself, as over a connection."""
-        told = Introduction.read(other.identities.introduction({*NODES, other.name}).packed())
+        introduction = Introduction.read(other.identities.introduction({*NODES, other.name}).packed())
         try:
-            news = self.identities.news(told)
+            news = self.identities.news(introduction)
         except DataLost as error:
             if error.name == self.name and not self.identities.has_lost_data():
-                self.disk |= self.identities.record_data_loss(told)
+                self.disk |= self.identities.record_data_loss(introduction)
             raise
         self.disk |= self.identities.learn(news)
 
@@ -48,8 +48,8 @@ class Machine:
 def meet(*machines: Machine) -> None:
     """Exchange introductions between all nodes until none learns anything new."""
     for _ in machines:
-        for one, other in permutations(machines, 2):
-            one.hears(other)
+        for first, other in permutations(machines, 2):
+            first.hears(other)
 
 
 @pytest.fixture
@@ -62,17 +62,17 @@ def test_a_node_that_lost_its_data_is_refused_by_all_that_knew_it(
     cluster: tuple[Machine, Machine, Machine],
 ) -> None:
     """The refusal survives a restart on either side."""
-    one, two, three = cluster
-    meet(one, two, three)
+    first, two, three = cluster
+    meet(first, two, three)
     assert [machine.status() for machine in cluster] == [{}] * 3
     wiped = Machine("n2", "new")
-    for other in (one, three):
+    for other in (first, three):
         other.restart()
         with pytest.raises(DataLost, match=LOST):
             other.hears(wiped)
         assert other.status() == {"refused": {"n2": LOST.removeprefix("n2 ")}}
     with pytest.raises(DataLost, match=LOST):
-        wiped.hears(one)
+        wiped.hears(first)
     wiped.restart()
     assert wiped.identities.has_lost_data()
     assert wiped.status() == {"role": "refused", "refused": {"n2": LOST.removeprefix("n2 ")}}
@@ -80,24 +80,24 @@ def test_a_node_that_lost_its_data_is_refused_by_all_that_knew_it(
 
 def test_restoring_the_old_folder_ends_the_refusal(cluster: tuple[Machine, Machine, Machine]) -> None:
     """The new incarnation never took part, so the old one has missed nothing."""
-    one, two, three = cluster
-    meet(one, two, three)
+    first, two, three = cluster
+    meet(first, two, three)
     wiped = Machine("n2", "new")
-    for other in (one, three, one):
+    for other in (first, three, first):
         with pytest.raises(DataLost):
             other.hears(wiped)
         with pytest.raises(DataLost):
             wiped.hears(other)
-    meet(one, two, three)
+    meet(first, two, three)
     assert [machine.status() for machine in cluster] == [{}] * 3
 
 
 def test_nodes_pass_on_the_incarnations_that_they_know(cluster: tuple[Machine, Machine, Machine]) -> None:
     """So a node that never met the old incarnation still detects the data loss."""
-    one, two, three = cluster
-    meet(one, two)
-    assert one.status() == {"unguarded": {"n3": "has not been seen yet"}}
-    three.hears(one)  # and two is down
+    first, two, three = cluster
+    meet(first, two)
+    assert first.status() == {"unguarded": {"n3": "has not been seen yet"}}
+    three.hears(first)  # and two is down
     with pytest.raises(DataLost, match=LOST):
         three.hears(Machine("n2", "new"))
 
@@ -105,45 +105,45 @@ def test_nodes_pass_on_the_incarnations_that_they_know(cluster: tuple[Machine, M
 def test_the_status_lists_nodes_that_have_not_seen_all_others(
     cluster: tuple[Machine, Machine, Machine],
 ) -> None:
-    one, two, three = cluster
-    meet(one, two)
-    one.hears(three)
+    first, two, three = cluster
+    meet(first, two)
+    first.hears(three)
     gaps = {"n2": "has not seen n3 yet", "n3": "has not seen n1, n2 yet"}
-    assert one.status() == {"unguarded": gaps}
-    three.hears(one)
-    one.hears(three)
-    assert one.status() == {"unguarded": {"n2": "has not seen n3 yet"}}
+    assert first.status() == {"unguarded": gaps}
+    three.hears(first)
+    first.hears(three)
+    assert first.status() == {"unguarded": {"n2": "has not seen n3 yet"}}
     two.hears(three)
-    one.hears(two)
-    assert one.status() == {}
+    first.hears(two)
+    assert first.status() == {}
 
 
 def test_two_incarnations_that_took_part_are_both_refused(cluster: tuple[Machine, Machine, Machine]) -> None:
     """Each lacks what the other has acknowledged, so it does not matter which is older."""
-    one, two, three = cluster
-    meet(one, two)
+    first, two, three = cluster
+    meet(first, two)
     wiped = Machine("n2", "new")
     meet(wiped, three)  # `three` never met the old incarnation
-    three.hears(one)
+    three.hears(first)
     assert str(three.identities.refusal("n2")) == LOST
-    one.hears(three)
+    first.hears(three)
     for memory in (two, wiped):
         with pytest.raises(DataLost, match=LOST):
-            one.hears(memory)
+            first.hears(memory)
 
 
 def test_a_refused_node_can_be_replaced(
     cluster: tuple[Machine, Machine, Machine],
 ) -> None:
     """The replacement has a new label, so the old incarnation does not count against it."""
-    one, two, three = cluster
-    meet(one, two, three)
+    first, two, three = cluster
+    meet(first, two, three)
     with pytest.raises(DataLost, match=LOST):
-        one.hears(Machine("n2", "new"))
+        first.hears(Machine("n2", "new"))
     new = Machine("n2.4", "d")
-    meet(one, new, three)
-    assert (one.identities.born("n2.4"), three.identities.born("n2.4")) == ("d", "d")
-    assert one.identities.status(("n1", "n2.4", "n3")) == {}
+    meet(first, new, three)
+    assert (first.identities.born("n2.4"), three.identities.born("n2.4")) == ("d", "d")
+    assert first.identities.status(("n1", "n2.4", "n3")) == {}
     with pytest.raises(DataLost, match=r"n2\.4 has lost its data: quorate cluster replace n2$"):
         three.hears(Machine("n2.4", "e"))
     refused = {"n2": "has lost its data: quorate cluster replace n2"}
@@ -152,39 +152,39 @@ def test_a_refused_node_can_be_replaced(
 
 def test_a_malformed_introduction_is_rejected(cluster: tuple[Machine, Machine, Machine]) -> None:
     """The receiver records nothing from it."""
-    one, two, _ = cluster
-    told = two.identities.introduction(NODES)
-    for wrong, why in (
-        (evolve(told, cluster="theirs"), "another cluster"),
-        (evolve(told, known={}), "did not send its own identity in the handshake"),
+    first, two, _ = cluster
+    introduction = two.identities.introduction(NODES)
+    for wrong, reason in (
+        (evolve(introduction, cluster="theirs"), "another cluster"),
+        (evolve(introduction, known={}), "did not send its own identity in the handshake"),
     ):
-        with pytest.raises(Malformed, match=why):
-            one.identities.news(wrong)
+        with pytest.raises(Malformed, match=reason):
+            first.identities.news(wrong)
     with pytest.raises(Malformed, match="without an incarnation id"):
-        Introduction.read(evolve(told, known={"n2": Identity(())}).packed())
+        Introduction.read(evolve(introduction, known={"n2": Identity(())}).packed())
     for packed in (b"\x90", b"\x80", b"\x81\xa4name\x01", b""):
         with pytest.raises(Malformed):
             Introduction.read(packed)
-    assert one.identities.born("n2") is None
+    assert first.identities.born("n2") is None
 
 
 def test_unknown_fields_in_an_introduction_are_ignored(cluster: tuple[Machine, Machine, Machine]) -> None:
     """Later versions may add fields."""
     data = CODEC.plain(cluster[1].identities.introduction(NODES), Introduction) | {"later": 1}
-    told = Introduction.read(CODEC.pack(data, dict))
-    assert told == cluster[1].identities.introduction(NODES)
+    introduction = Introduction.read(CODEC.pack(data, dict))
+    assert introduction == cluster[1].identities.introduction(NODES)
 
 
 def test_an_introduction_grows_linearly_with_the_number_of_former_nodes(cluster):
     """One node is replaced a hundred times. The incarnation of each former node is still remembered."""
-    one, two, _ = cluster
+    first, two, _ = cluster
     sizes = []
     for number in range(4, 104):
-        meet(one, two, Machine(f"n3.{number}", f"{number:016x}"))
-        sizes.append(len(one.identities.introduction(("n1", "n2", f"n3.{number}")).packed()))
+        meet(first, two, Machine(f"n3.{number}", f"{number:016x}"))
+        sizes.append(len(first.identities.introduction(("n1", "n2", f"n3.{number}")).packed()))
     assert sizes[-1] < 2.2 * sizes[49]
     assert sizes[-1] * 200 < MAX_INTRODUCTION
     late = Machine("n4.104", "late")
-    late.hears(one)
+    late.hears(first)
     with pytest.raises(DataLost):
         late.hears(Machine("n3.4", "another"))

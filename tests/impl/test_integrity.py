@@ -32,7 +32,7 @@ def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SQLiteDisk
     opened.close()
 
 
-def killed(disk: SQLiteDisk, folder: Path) -> Path:
+def copy_as_if_killed(disk: SQLiteDisk, folder: Path) -> Path:
     """Copy the files as they would be if the process were killed now."""
     shutil.copytree(disk.path.parent, folder)
     return folder
@@ -61,7 +61,7 @@ def test_inspecting_the_database_of_a_killed_node_does_no_harm(
 ) -> None:
     """An operator may open it with `sqlite3`, a database browser or a backup tool."""
     write(disk, *range(writes))
-    folder = killed(disk, tmp_path / "killed")
+    folder = copy_as_if_killed(disk, tmp_path / "killed")
     look(folder)
     assert latest(folder) == b"%d" % (writes - 1)
     look(folder)
@@ -86,7 +86,7 @@ def put_back_alone(folder: Path, older: Path) -> None:
     shutil.copy(older / "node.db", folder)
 
 
-def looked_at_then_restored(folder: Path, older: Path) -> None:
+def restore_old_database(folder: Path, older: Path) -> None:
     """Restore an older database without its log, and keep the current write count."""
     look(older)
     remove("node.db", "node.db-wal")(folder, older)
@@ -103,27 +103,27 @@ HARM = {
     "an older log": (put_back("node.db-wal"), "is missing recent writes|do not match"),
     "an older database and log": (put_back("node.db", "node.db-wal"), "is missing recent writes"),
     "an older database alone": (put_back_alone, "node.db-writes is missing"),
-    "an older database without a log": (looked_at_then_restored, "is missing recent writes"),
+    "an older database without a log": (restore_old_database, "is missing recent writes"),
 }
 
 
-@pytest.mark.parametrize("harm", HARM)
+@pytest.mark.parametrize("damage", HARM)
 @pytest.mark.parametrize("writes", [5, 21])
 def test_a_node_that_has_lost_writes_refuses_to_start(
-    harm: str, writes: int, disk: SQLiteDisk, tmp_path: Path
+    damage: str, writes: int, disk: SQLiteDisk, tmp_path: Path
 ) -> None:
     """Each attempt reports the problem and changes no file, so the right files can still be restored."""
     disk.write({f"old {number}": b"x" * 1000 for number in range(50)})
     write(disk, *range(writes))
-    older = killed(disk, tmp_path / "older")
+    older = copy_as_if_killed(disk, tmp_path / "older")
     disk.write({f"old {number}": b"y" * 1000 for number in range(20)})
     write(disk, *range(writes, writes + 17))
-    folder, whole = killed(disk, tmp_path / "killed"), killed(disk, tmp_path / "whole")
-    do, says = HARM[harm]
+    folder, whole = copy_as_if_killed(disk, tmp_path / "killed"), copy_as_if_killed(disk, tmp_path / "whole")
+    do, expected = HARM[damage]
     do(folder, older)
     before = {file.name: file.read_bytes() for file in folder.iterdir()}
     for _ in range(2):
-        with pytest.raises(DiskError, match=says):
+        with pytest.raises(DiskError, match=expected):
             SQLiteDisk(folder, ME)
     after = {file.name: file.read_bytes() for file in folder.iterdir() if file.name != "node.db-shm"}
     assert after == before
@@ -145,7 +145,7 @@ def test_a_missing_log_is_detected_after_a_power_cut(disk: SQLiteDisk, tmp_path:
     write_count.sync = notes  # type: ignore[method-assign]
     for number in range(20):
         write(disk, number)
-        folder = killed(disk, tmp_path / f"cut {number}")
+        folder = copy_as_if_killed(disk, tmp_path / f"cut {number}")
         (folder / write_count.path.name).write_bytes(oldest)
         seen.add(oldest)
         assert latest(killed_copy(folder)) == b"%d" % number
@@ -164,18 +164,18 @@ def test_a_node_killed_during_a_checkpoint_needs_its_log(disk: SQLiteDisk, tmp_p
     write(disk, *range(5))
     disks.checkpoint(disk._db)
     write(disk, 5, 6)
-    folder = killed(disk, tmp_path / "killed")
+    folder = copy_as_if_killed(disk, tmp_path / "killed")
     before = pages(folder)
     look(killed_copy(folder))
     after = pages(tmp_path / "killed again")
-    changed = [place for place, page in enumerate(after) if before[place : place + 1] != [page]]
+    changed = [index for index, page in enumerate(after) if before[index : index + 1] != [page]]
     assert len(changed) > 4
-    chosen = [changed[:count] for count in range(len(changed))] + [[place] for place in changed]
+    chosen = [changed[:count] for count in range(len(changed))] + [[offset] for offset in changed]
     for number, new in enumerate(chosen):
         torn = Path(shutil.copytree(folder, tmp_path / f"torn {number}"))
         mixed = [
-            after[place] if place in new else before[place] if place < len(before) else bytes(disks.PAGE)
-            for place in range(len(after))
+            after[index] if index in new else before[index] if index < len(before) else bytes(disks.PAGE)
+            for index in range(len(after))
         ]
         (torn / "node.db").write_bytes(b"".join(mixed))
         assert latest(killed_copy(torn)) == b"6"
@@ -184,23 +184,23 @@ def test_a_node_killed_during_a_checkpoint_needs_its_log(disk: SQLiteDisk, tmp_p
             SQLiteDisk(torn, ME)
 
 
-@pytest.mark.parametrize("more", [0, 1])
-def test_a_damaged_log_may_be_moved_away(more: int, disk: SQLiteDisk, tmp_path: Path) -> None:
+@pytest.mark.parametrize("extra", [0, 1])
+def test_a_damaged_log_may_be_moved_away(extra: int, disk: SQLiteDisk, tmp_path: Path) -> None:
     """The node then starts only if the database already had every write in the log."""
     write(disk, 0)
     while not disk._log_begins:
         write(disk, 0)
-    write(disk, *range(1, 1 + more))
-    folder = killed(disk, tmp_path / "killed")
+    write(disk, *range(1, 1 + extra))
+    folder = copy_as_if_killed(disk, tmp_path / "killed")
     log = folder / "node.db-wal"
     content = bytearray(log.read_bytes())
-    content[(disks.PAGE + 24) * (8 if more else 1) + 100] ^= 1
+    content[(disks.PAGE + 24) * (8 if extra else 1) + 100] ^= 1
     log.write_bytes(content)
-    if not more:
+    if not extra:
         with pytest.raises(DiskError, match=r"move node\.db-wal away"):
             SQLiteDisk(folder, ME)
     log.rename(tmp_path / "away")
-    if more:
+    if extra:
         with pytest.raises(DiskError, match="is missing recent writes"):
             SQLiteDisk(folder, ME)
     else:
@@ -210,7 +210,7 @@ def test_a_damaged_log_may_be_moved_away(more: int, disk: SQLiteDisk, tmp_path: 
 def pages(folder: Path) -> list[bytes]:
     """Return the pages of the database file, ignoring its log."""
     content = (folder / "node.db").read_bytes()
-    return [content[place : place + disks.PAGE] for place in range(0, len(content), disks.PAGE)]
+    return [content[index : index + disks.PAGE] for index in range(0, len(content), disks.PAGE)]
 
 
 def killed_copy(folder: Path) -> Path:
@@ -222,7 +222,7 @@ def killed_copy(folder: Path) -> Path:
 def test_a_database_is_refused_by_another_node_or_cluster(disk: SQLiteDisk, tmp_path: Path) -> None:
     """The error names the node that owns it."""
     write(disk, 1)
-    folder = killed(disk, tmp_path / "killed")
+    folder = copy_as_if_killed(disk, tmp_path / "killed")
     with pytest.raises(DiskError, match=r"is the database of n1, and this is n2\."):
         SQLiteDisk(folder, Owner("n2", "ours"))
     with pytest.raises(DiskError, match=r"is the database of n1 of another cluster, and this is n1\."):

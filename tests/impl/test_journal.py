@@ -22,7 +22,7 @@ from impl.storage.journal import FILE
 from specs.consensus.raft.server import Node as Server
 from specs.consensus.raft.server import Timer, VoteReply
 from tests.impl.hosts import NODES, Hosts, parts_of
-from tests.tools.validate.test_malformed_logs import NONSENSE, spoiled
+from tests.tools.validate.test_malformed_logs import NONSENSE, corrupt
 
 
 def test_a_large_snapshot_is_not_journalled_in_full(tmp_path: Path) -> None:
@@ -80,7 +80,7 @@ def test_journals_can_be_converted_for_shiviz(tmp_path: Path) -> None:
     assert all(arrived.get(node, 0) >= count for node, count in elected.items())
 
 
-def told(folder: Path) -> tuple[str, int]:
+def validate_journals(folder: Path) -> tuple[str, int]:
     """Validate the journals of all nodes, and return the report and the exit code."""
     return explain([folder / name / FILE for name in NODES], None)
 
@@ -104,7 +104,7 @@ def test_lines_lost_in_a_machine_crash_are_reported_as_a_gap(left: bytes, tmp_pa
         await hosts.stop(*NODES)
 
     asyncio.run(live())
-    text, code = told(tmp_path)
+    text, code = validate_journals(tmp_path)
     assert (code, "the journal of n1 lacks lines 5 to " in text) == (0, True), text
 
 
@@ -128,7 +128,7 @@ def test_steps_taken_without_a_journal_are_reported_as_a_gap(tmp_path: Path) -> 
         await hosts.stop(*NODES)
 
     asyncio.run(live())
-    text, code = told(tmp_path)
+    text, code = validate_journals(tmp_path)
     assert code == 0, text
     assert "the journal of n1 lacks line 1:" in text
     assert "the journal of n2 lacks line " in text
@@ -137,10 +137,10 @@ def test_steps_taken_without_a_journal_are_reported_as_a_gap(tmp_path: Path) -> 
 
 def test_a_full_journal_ends_and_the_node_keeps_running(tmp_path: Path) -> None:
     """Messages that the node sends afterwards cause no violation. The next start begins a new journal."""
-    most = 20_000
+    limit = 20_000
 
     async def live(*, again: bool) -> None:
-        hosts = Hosts(tmp_path, journals={"n1": most})
+        hosts = Hosts(tmp_path, journals={"n1": limit})
         await hosts.start(*NODES)
         await hosts.elect("n1")
         for number in range(8):
@@ -149,11 +149,11 @@ def test_a_full_journal_ends_and_the_node_keeps_running(tmp_path: Path) -> None:
 
     for again in (False, True):
         asyncio.run(live(again=again))
-        assert (tmp_path / "n1" / FILE).stat().st_size < most + 100
-        text, code = told(tmp_path)
+        assert (tmp_path / "n1" / FILE).stat().st_size < limit + 100
+        text, code = validate_journals(tmp_path)
         assert (code, "the journal of n1 lacks line" in text) == (0, True), text
     old = tmp_path / "n1" / f"{FILE}.1"
-    assert old.stat().st_size > most // 2
+    assert old.stat().st_size > limit // 2
     assert journal_reader.read_heading(old).node == "n1"
 
 
@@ -162,8 +162,8 @@ def test_a_journal_leaves_room_for_the_data(
     free: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """On a nearly full disk, the node runs without a journal."""
-    room = SimpleNamespace(total=1000, free=free)
-    monkeypatch.setattr("impl.storage.journal.shutil.disk_usage", lambda place: room)
+    usage = SimpleNamespace(total=1000, free=free)
+    monkeypatch.setattr("impl.storage.journal.shutil.disk_usage", lambda path: usage)
 
     async def live() -> None:
         hosts = Hosts(tmp_path)
@@ -198,7 +198,7 @@ def test_removed_duplicated_or_swapped_lines_are_detected(tmp_path: Path) -> Non
         await hosts.stop(*NODES)
 
     asyncio.run(live())
-    assert told(tmp_path)[1] == 0
+    assert validate_journals(tmp_path)[1] == 0
     journal = tmp_path / "n1" / FILE
     lines = journal.read_text().splitlines(keepends=True)
     changes = {
@@ -206,15 +206,15 @@ def test_removed_duplicated_or_swapped_lines_are_detected(tmp_path: Path) -> Non
         "duplicated": [*lines[:5], *lines[4:]],
         "swapped": [*lines[:4], lines[5], lines[4], *lines[6:]],
     }
-    for how, changed in changes.items():
+    for label, changed in changes.items():
         journal.write_text("".join(changed))
         with pytest.raises(CallError) as raised:
-            told(tmp_path)
+            validate_journals(tmp_path)
         problem = raised.value.problem
         assert problem.code == "journal/altered"
-        assert how in problem.why
+        assert label in problem.why
         assert problem.at is not None
-        assert problem.at.line == (6 if how == "duplicated" else 5)
+        assert problem.at.line == (6 if label == "duplicated" else 5)
 
 
 def campaign(folder: Path) -> list[str]:
@@ -250,26 +250,26 @@ def test_a_corrupt_journal_is_read_or_rejected_with_a_line_number(tmp_path: Path
     lines = campaign(tmp_path)
     parts = parts_of("n1")
     script, journal = parts.script(), tmp_path / "n1" / FILE
-    places = []
+    locations = []
     for seed in range(300):
         random = Random(seed)
-        place = random.randrange(len(lines))
+        index = random.randrange(len(lines))
         whole = seed % 10 == 0
         wrong = (
-            random.choice([*NONSENSE, {"#bytes": 3}]) if whole else spoiled(json.loads(lines[place]), random)
+            random.choice([*NONSENSE, {"#bytes": 3}]) if whole else corrupt(json.loads(lines[index]), random)
         )
-        journal.write_text("\n".join([*lines[:place], json.dumps(wrong), *lines[place + 1 :], ""]))
+        journal.write_text("\n".join([*lines[:index], json.dumps(wrong), *lines[index + 1 :], ""]))
         try:
             journal_reader.read_heading(journal)
             validate(
                 parts.node.protocol, {parts.node.me: journal_reader.read(journal, script)}, script.digest
             )
         except CallError as error:
-            places.append((place + 1, error.problem.at.line if error.problem.at else None))
-    assert 150 < len(places) < 300
-    found = sum(at == spoilt for spoilt, at in places)  # or the error points at the next line
-    assert found > 0.9 * len(places)
-    assert all(at is not None for _, at in places)
+            locations.append((index + 1, error.problem.at.line if error.problem.at else None))
+    assert 150 < len(locations) < 300
+    matches = sum(at == spoilt for spoilt, at in locations)  # or the error points at the next line
+    assert matches > 0.9 * len(locations)
+    assert all(at is not None for _, at in locations)
 
 
 def test_an_instance_has_exactly_one_start_event_after_each_boot(tmp_path: Path) -> None:
@@ -278,18 +278,18 @@ def test_an_instance_has_exactly_one_start_event_after_each_boot(tmp_path: Path)
     parts = parts_of("n1")
     script, me = parts.script(), parts.node.me
     log = journal_reader.read(tmp_path / "n1" / FILE, script)
-    starts = [place for place, noted in enumerate(log) if getattr(noted, "event", None) == Start()]
+    starts = [index for index, noted in enumerate(log) if getattr(noted, "event", None) == Start()]
 
     def judged(altered: list[JournalEntry]) -> Any:
         return validate(parts.node.protocol, {me: altered}, script.digest)
 
     assert isinstance(judged(log), Explained)
     assert len(starts) == 2
-    for place in starts:
-        without = judged(log[:place] + log[place + 1 :])
-        assert (without.place, "instead of a start event" in without.why) == (place, True)
-        again = judged(log[: place + 1] + log[place:])
-        assert (again.place, "starts a second time" in again.why) == (place + 1, True)
+    for offset in starts:
+        without = judged(log[:offset] + log[offset + 1 :])
+        assert (without.place, "instead of a start event" in without.why) == (offset, True)
+        again = judged(log[: offset + 1] + log[offset:])
+        assert (again.place, "starts a second time" in again.why) == (offset + 1, True)
 
 
 @pytest.mark.parametrize(
@@ -315,8 +315,8 @@ def test_timer_effects_are_compared_by_their_result(
     start = log[1]
     assert isinstance(start, Stepped)
     log[1] = evolve(start, effects=tuple(effects))
-    found = validate(parts.node.protocol, {me: log}, script.digest)
-    assert isinstance(found, Explained) is explained
+    result = validate(parts.node.protocol, {me: log}, script.digest)
+    assert isinstance(result, Explained) is explained
 
 
 def test_the_report_names_the_node_whose_journal_fails(

@@ -49,17 +49,17 @@ def test_a_partitioned_leader_answers_no_read(tmp_path: Path) -> None:
         await hosts.start(*NODES, journal=False)
         await hosts.elect("n1")
         await hosts.put("n1", "k", b"old")
-        cut_off, said = hosts.up.pop("n1"), Said()
-        cut_off.submit(Input("", Request(Read()), said))
+        cut_off, log = hosts.up.pop("n1"), Said()
+        cut_off.submit(Input("", Request(Read()), log))
         while (leads := leader_of(hosts, "n2", "n3")) is None:
             for name in ("n2", "n3"):
                 hosts.fires(name, Timer.ELECTION)
                 await asyncio.sleep(0.02)
-        assert said.all == []
+        assert log.all == []
         hosts.up["n1"] = cut_off
         hosts.fires(leads, Timer.HEARTBEAT)
-        await hosts.until(lambda: bool(said.all))
-        assert said.all == ["refused: False"]
+        await hosts.until(lambda: bool(log.all))
+        assert log.all == ["refused: False"]
         await hosts.stop(*NODES)
 
     asyncio.run(live())
@@ -113,11 +113,11 @@ def test_a_leader_transfers_leadership(tmp_path: Path) -> None:
         await hosts.elect("n1")
         await hosts.put("n1", "k")
         hosts.fires("n1", Transfer.TRANSFER)
-        asked: Any = asyncio.create_task(
+        task: Any = asyncio.create_task(
             submit_and_wait(hosts.up["n1"], "", encode_command(op.Put("k", b""), 0, 0))
         )
         await hosts.until(lambda: leader_of(hosts, "n2", "n3") is not None)
-        assert isinstance((await asyncio.gather(asked, return_exceptions=True))[0], Refused)
+        assert isinstance((await asyncio.gather(task, return_exceptions=True))[0], Refused)
         await hosts.stop(*NODES)
 
     asyncio.run(live())

@@ -37,20 +37,20 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Security]:
     Each host is named after its node, so each certificate carries the names of both nodes.
     """
     folder = tmp_path_factory.mktemp("certificates")
-    found = {}
+    contexts = {}
     for authority, names in (("ours", ["n1", "n2"]), ("theirs", ["stranger"])):
-        made = certificates.new_authority(authority)
-        certificates.save(made.certificate, made.key, folder / authority)
+        issuer = certificates.new_authority(authority)
+        certificates.save(issuer.certificate, issuer.key, folder / authority)
         for name in names:
-            certificates.save(*certificates.certify(made, name, ["127.0.0.1", *names]), folder / name)
-            found[name] = certificates.load_security(folder / f"{authority}.pem", folder / name)
-    stranger = found["stranger"].client
+            certificates.save(*certificates.certify(issuer, name, ["127.0.0.1", *names]), folder / name)
+            contexts[name] = certificates.load_security(folder / f"{authority}.pem", folder / name)
+    stranger = contexts["stranger"].client
     assert stranger is not None
     stranger.check_hostname, stranger.verify_mode = (
         False,
         ssl.CERT_NONE,
     )  # the outsider does not verify its peer
-    return found
+    return contexts
 
 
 class Listener:
@@ -106,7 +106,7 @@ class Listener:
         return [line["why"] for line in self.lines if line["level"] == "warning"]
 
 
-async def until(condition: Any) -> None:
+async def wait_until(condition: Any) -> None:
     """Wait until the condition holds, with a timeout."""
     async with asyncio.timeout(60):
         while not condition():
@@ -117,14 +117,14 @@ async def until(condition: Any) -> None:
 async def pair(secured: dict[str, Security]) -> AsyncIterator[tuple[Listener, Listener, Address]]:
     """Two nodes that are connected."""
     peers = {name: Address("127.0.0.1", port) for name, port in zip(("n1", "n2"), free_ports(2), strict=True)}
-    one, two = (Listener(name, peers, secured[name]) for name in peers)
-    for listener in (one, two):
+    first, two = (Listener(name, peers, secured[name]) for name in peers)
+    for listener in (first, two):
         await listener.links.open(peers[listener.links.me])
     try:
-        await until(lambda: one.links.connected() and two.links.connected())
-        yield one, two, peers["n2"]
+        await wait_until(lambda: first.links.connected() and two.links.connected())
+        yield first, two, peers["n2"]
     finally:
-        await one.links.close()
+        await first.links.close()
         await two.links.close()
 
 
@@ -132,13 +132,13 @@ def test_messages_arrive_with_the_name_of_their_sender(secured: dict[str, Securi
     """They arrive in order, in both directions."""
 
     async def talk() -> None:
-        async with pair(secured) as (one, two, _):
-            one.links.send("n2", "", VOTE)
-            one.links.send("n2", "t7", evolve(VOTE, term=2))
+        async with pair(secured) as (first, two, _):
+            first.links.send("n2", "", VOTE)
+            first.links.send("n2", "t7", evolve(VOTE, term=2))
             two.links.send("n1", "", VOTE)
-            await until(lambda: len(two.heard) == 2 and len(one.heard) == 1)
+            await wait_until(lambda: len(two.heard) == 2 and len(first.heard) == 1)
             assert two.heard == [("n1", "", VOTE), ("n1", "t7", evolve(VOTE, term=2))]
-            assert one.heard == [("n2", "", VOTE)]
+            assert first.heard == [("n2", "", VOTE)]
 
     asyncio.run(talk())
 
@@ -147,13 +147,13 @@ def test_a_node_connects_again_after_it_has_closed_all_connections(secured: dict
     """A node closes its connections when a certificate authority is dropped."""
 
     async def talk() -> None:
-        async with pair(secured) as (one, two, _):
-            await one.links.close()
-            assert not one.links.connected()
-            await one.links.open(one.links._peers["n1"])
-            await until(lambda: one.links.connected() and two.links.connected())
-            one.links.send("n2", "", VOTE)
-            await until(lambda: two.heard)
+        async with pair(secured) as (first, two, _):
+            await first.links.close()
+            assert not first.links.connected()
+            await first.links.open(first.links._peers["n1"])
+            await wait_until(lambda: first.links.connected() and two.links.connected())
+            first.links.send("n2", "", VOTE)
+            await wait_until(lambda: two.heard)
 
     asyncio.run(talk())
 
@@ -167,15 +167,15 @@ def test_a_node_of_an_earlier_version_gets_only_messages_that_it_knows(
         monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
-        async with pair(secured) as (one, two, _):
-            one.links._downgrade = lambda message, level: None if message == VOTE else message
-            await until(lambda: two.links.connected() and bool(one.links.released) is earlier)
-            one.links.send("n2", "", VOTE)
-            one.links.send("n2", "", AppendEntries(1, 0, 0, (), 0))
-            await until(lambda: len(two.heard) == 2 - earlier)
+        async with pair(secured) as (first, two, _):
+            first.links._downgrade = lambda message, level: None if message == VOTE else message
+            await wait_until(lambda: two.links.connected() and bool(first.links.released) is earlier)
+            first.links.send("n2", "", VOTE)
+            first.links.send("n2", "", AppendEntries(1, 0, 0, (), 0))
+            await wait_until(lambda: len(two.heard) == 2 - earlier)
             assert isinstance(two.heard[-1][2], AppendEntries)
             await two.links.close()
-            await until(lambda: not one.links.released)
+            await wait_until(lambda: not first.links.released)
 
     asyncio.run(talk())
 
@@ -187,11 +187,11 @@ def test_a_node_of_an_earlier_version_is_disconnected_in_both_directions(
     monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
-        async with pair(secured) as (one, two, _):
-            await until(lambda: one.links.released)
+        async with pair(secured) as (first, two, _):
+            await wait_until(lambda: first.links.released)
             two.links.set_peers({})
-            await until(lambda: not one.links.released)
-            assert not one.links.connected()
+            await wait_until(lambda: not first.links.released)
+            assert not first.links.connected()
 
     asyncio.run(talk())
 
@@ -210,61 +210,61 @@ def test_a_long_message_shows_liveness_and_is_not_resent_at_once(
         monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
-        async with pair(secured) as (one, two, _):
-            one.links.send("n2", "", snapshot)
-            one.links.send("n2", "", VOTE)
-            one.links.send("n2", "", snapshot)  # the first copy is still being sent
-            await until(lambda: len(two.heard) == 2 - earlier)
+        async with pair(secured) as (first, two, _):
+            first.links.send("n2", "", snapshot)
+            first.links.send("n2", "", VOTE)
+            first.links.send("n2", "", snapshot)  # the first copy is still being sent
+            await wait_until(lambda: len(two.heard) == 2 - earlier)
             parts = two.signs
             assert parts >= 48
-            one.links.send("n2", "", snapshot)
-            await until(lambda: two.signs > parts)
-            one.links.send("n2", "", VOTE)
-            await until(lambda: len(two.heard) == 3 - earlier)
+            first.links.send("n2", "", snapshot)
+            await wait_until(lambda: two.signs > parts)
+            first.links.send("n2", "", VOTE)
+            await wait_until(lambda: len(two.heard) == 3 - earlier)
             whole, vote = ("n1", "", snapshot), ("n1", "", VOTE)
             assert two.heard == ([whole, vote] if earlier else [vote, whole, vote])
-            assert one.links.traffic.lost == 2 + earlier
+            assert first.links.traffic.lost == 2 + earlier
 
     asyncio.run(talk())
 
 
 def test_a_node_that_has_lost_its_disk_is_refused(secured: dict[str, Security]) -> None:
     """Both sides report the same reason."""
-    why = "n2 has lost its data: quorate cluster replace n2"
+    reason = "n2 has lost its data: quorate cluster replace n2"
     disk: dict[str, Any] = {}
 
     async def talk(theirs: dict[str, Any]) -> tuple[Listener, Listener]:
         peers = {
             name: Address("127.0.0.1", port) for name, port in zip(("n1", "n2"), free_ports(2), strict=True)
         }
-        one = Listener("n1", peers, secured["n1"], disk)
+        left = Listener("n1", peers, secured["n1"], disk)
         two = Listener("n2", peers, secured["n2"], theirs)
-        for listener in (one, two):
+        for listener in (left, two):
             await listener.links.open(peers[listener.links.me])
         try:
-            await until(lambda: two.halted or (one.links.connected() and two.links.connected()))
+            await wait_until(lambda: two.halted or (left.links.connected() and two.links.connected()))
             two.links.send("n1", "", VOTE)
-            await until(lambda: one.heard or why in one.warnings())
-            await until(
-                lambda: two.halted or one.links.identity_status() == two.links.identity_status() == {}
+            await wait_until(lambda: left.heard or reason in left.warnings())
+            await wait_until(
+                lambda: two.halted or left.links.identity_status() == two.links.identity_status() == {}
             )
         finally:
-            await one.links.close()
+            await left.links.close()
             await two.links.close()
-        return one, two
+        return left, two
 
     known: dict[str, Any] = {}
-    one, two = asyncio.run(talk(known))
-    assert (one.heard, two.halted) == ([("n2", "", VOTE)], False)
-    one, two = asyncio.run(talk({}))
-    assert (one.heard, two.halted) == ([], True)
-    assert one.links.identity_status()["refused"] == {"n2": why.removeprefix("n2 ")}
+    first, two = asyncio.run(talk(known))
+    assert (first.heard, two.halted) == ([("n2", "", VOTE)], False)
+    first, two = asyncio.run(talk({}))
+    assert (first.heard, two.halted) == ([], True)
+    assert first.links.identity_status()["refused"] == {"n2": reason.removeprefix("n2 ")}
     assert two.links.identity_status()["role"] == "refused"
-    one, two = asyncio.run(talk(known))
-    assert (one.heard, two.halted) == ([("n2", "", VOTE)], False)
+    first, two = asyncio.run(talk(known))
+    assert (first.heard, two.halted) == ([("n2", "", VOTE)], False)
 
 
-def framed(*frames: bytes) -> bytes:
+def add_lengths(*frames: bytes) -> bytes:
     """Prefix each frame with its length, as on the wire."""
     return b"".join(len(frame).to_bytes(4, "big") + frame for frame in frames)
 
@@ -276,36 +276,36 @@ HOSTILE = {
         f"received a frame of {MAX_GREETING + 1} bytes",
     ),
     "a frame that is too long": (
-        framed(HELLO) + (MAX_FRAME + 1).to_bytes(4, "big"),
+        add_lengths(HELLO) + (MAX_FRAME + 1).to_bytes(4, "big"),
         f"received a frame of {MAX_FRAME + 1} bytes",
     ),
-    "no greeting": (framed(b"\x01"), "a greeting expected"),
+    "no greeting": (add_lengths(b"\x01"), "a greeting expected"),
     "HTTP": (b"GET / HTTP/1.1\r\n\r\n", "received a frame of 1195725856 bytes"),
-    "another version": (framed(CODEC.pack((99, "n1"), tuple[int, str])), "version 99"),
-    "an unknown name": (framed(CODEC.pack((VERSION, "n9"), tuple[int, str])), "no peer named 'n9'"),
-    "my own name": (framed(CODEC.pack((VERSION, "n2"), tuple[int, str])), "no peer named 'n2'"),
-    "an unknown message": (framed(HELLO, b"\x92\xa0\x81\xa1X\x80"), "there is no 'X'"),
-    "a malformed message": (framed(HELLO, b"\x92\xa0"), "invalid MessagePack"),
+    "another version": (add_lengths(CODEC.pack((99, "n1"), tuple[int, str])), "version 99"),
+    "an unknown name": (add_lengths(CODEC.pack((VERSION, "n9"), tuple[int, str])), "no peer named 'n9'"),
+    "my own name": (add_lengths(CODEC.pack((VERSION, "n2"), tuple[int, str])), "no peer named 'n2'"),
+    "an unknown message": (add_lengths(HELLO, b"\x92\xa0\x81\xa1X\x80"), "there is no 'X'"),
+    "a malformed message": (add_lengths(HELLO, b"\x92\xa0"), "invalid MessagePack"),
 }
 
 
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_input_is_dropped_with_one_log_line(name: str, secured: dict[str, Security]) -> None:
     """The sender has a valid certificate of the cluster. Existing links keep working."""
-    sent, why = HOSTILE[name]
+    sent, reason = HOSTILE[name]
 
     async def attack() -> None:
-        async with pair(secured) as (one, two, address):
+        async with pair(secured) as (first, two, address):
             reader, writer = await asyncio.open_connection(
                 address.host, address.port, ssl=secured["n1"].client, server_hostname="n2"
             )
             writer.write(sent)
-            await until(lambda: two.warnings() or reader.at_eof())
-            (told,) = two.warnings()
-            assert why in told
+            await wait_until(lambda: two.warnings() or reader.at_eof())
+            (warning,) = two.warnings()
+            assert reason in warning
             writer.close()
-            one.links.send("n2", "", VOTE)
-            await until(lambda: two.heard)
+            first.links.send("n2", "", VOTE)
+            await wait_until(lambda: two.heard)
             assert two.heard == [("n1", "", VOTE)]
 
     asyncio.run(attack())
@@ -321,18 +321,18 @@ def test_repeated_bad_connections_are_counted_but_logged_once(secured: dict[str,
                     address.host, address.port, ssl=secured["n1"].client, server_hostname="n2"
                 )
                 writer.write(HOSTILE["HTTP"][0])
-                await until(lambda attempt=attempt: two.links.traffic.dropped == attempt)  # type: ignore[misc]
+                await wait_until(lambda attempt=attempt: two.links.traffic.dropped == attempt)  # type: ignore[misc]
                 writer.close()
             assert len(two.warnings()) == 1
 
     asyncio.run(attack())
 
 
-async def refused(address: Address, context: ssl.SSLContext | None) -> bool:
+async def is_refused(address: Address, context: ssl.SSLContext | None) -> bool:
     """True if the peer closes the connection. With TLS 1.3, that shows only on the first read."""
     try:
         reader, writer = await asyncio.open_connection(address.host, address.port, ssl=context)
-        writer.write(framed(HELLO, CODEC.pack(("", VOTE), tuple[str, Message])))
+        writer.write(add_lengths(HELLO, CODEC.pack(("", VOTE), tuple[str, Message])))
         return await reader.read(1) == b""
     except OSError:
         return True
@@ -346,17 +346,18 @@ def test_a_peer_without_a_valid_certificate_is_refused(secured: dict[str, Securi
             nothing = ssl.create_default_context()
             nothing.check_hostname, nothing.verify_mode = False, ssl.CERT_NONE
             for context in (secured["stranger"].client, nothing):
-                assert await refused(address, context)
-            await until(lambda: len(two.warnings()) == 2)
+                assert await is_refused(address, context)
+            await wait_until(lambda: len(two.warnings()) == 2)
             assert all(
-                "TLS handshake failed: no valid certificate of this cluster" in why for why in two.warnings()
+                "TLS handshake failed: no valid certificate of this cluster" in reason
+                for reason in two.warnings()
             )
             two.lines.clear()
             _, writer = await asyncio.open_connection(
                 address.host, address.port, ssl=secured["n2"].client, server_hostname="n2"
             )
-            writer.write(framed(HELLO))
-            await until(two.warnings)
+            writer.write(add_lengths(HELLO))
+            await wait_until(two.warnings)
             assert two.warnings() == ["the peer's certificate does not belong to n1"]
             assert two.heard == []
             writer.close()
@@ -371,14 +372,16 @@ def test_nothing_is_sent_to_a_peer_with_another_nodes_certificate(secured: dict[
         peers = {
             name: Address("127.0.0.1", port) for name, port in zip(("n1", "n2"), free_ports(2), strict=True)
         }
-        one, false = Listener("n1", peers, secured["n1"]), Listener("n2", peers, secured["n1"])
+        first, false = Listener("n1", peers, secured["n1"]), Listener("n2", peers, secured["n1"])
         await false.links.open(peers["n2"])
-        await one.links.open(peers["n1"])
+        await first.links.open(peers["n1"])
         try:
-            await until(lambda: any("does not belong to n2" in line.get("why", "") for line in one.lines))
-            assert not one.links.connected()
+            await wait_until(
+                lambda: any("does not belong to n2" in line.get("why", "") for line in first.lines)
+            )
+            assert not first.links.connected()
         finally:
-            await one.links.close()
+            await first.links.close()
             await false.links.close()
 
     asyncio.run(attack())
@@ -388,16 +391,16 @@ def test_a_closed_connection_is_reestablished(secured: dict[str, Security]) -> N
     """Messages that were sent in the meantime are dropped and counted."""
 
     async def talk() -> None:
-        async with pair(secured) as (one, two, address):
+        async with pair(secured) as (first, two, address):
             await two.links.close()
-            await until(lambda: not one.links.connected())
-            one.links.send("n2", "", VOTE)
-            assert one.links.traffic.lost == 1
+            await wait_until(lambda: not first.links.connected())
+            first.links.send("n2", "", VOTE)
+            assert first.links.traffic.lost == 1
             await two.links.open(address)
-            await until(lambda: one.links.connected() and two.links.connected())
-            one.links.send("n2", "", VOTE)
+            await wait_until(lambda: first.links.connected() and two.links.connected())
+            first.links.send("n2", "", VOTE)
             two.links.send("n1", "", VOTE)
-            await until(lambda: two.heard and one.heard)
+            await wait_until(lambda: two.heard and first.heard)
 
     asyncio.run(talk())
 
@@ -407,11 +410,11 @@ def test_no_message_overtakes_a_large_one_on_an_ordered_link(secured: dict[str, 
     large = AppendEntries(1, 0, 0, (Entry(1, command),), 0)
 
     async def talk() -> None:
-        async with pair(secured) as (one, two, _):
-            one.links.is_ordered = True
-            one.links.send("n2", "", large)
-            one.links.send("n2", "", VOTE)
-            await until(lambda: two.heard)
+        async with pair(secured) as (first, two, _):
+            first.links.is_ordered = True
+            first.links.send("n2", "", large)
+            first.links.send("n2", "", VOTE)
+            await wait_until(lambda: two.heard)
             assert two.heard == [("n1", "", large)]
 
     asyncio.run(talk())
@@ -424,17 +427,17 @@ def test_a_node_with_a_full_inbox_closes_its_connections(
     monkeypatch.setattr(inbox, "BUSY_S", 0.01)
 
     async def talk() -> None:
-        async with pair(secured) as (one, two, _):
+        async with pair(secured) as (first, two, _):
             two.free.clear()
-            one.links.send("n2", "", VOTE)  # the reader was already waiting for this one
-            await until(lambda: any("buffer space" in line.get("why", "") for line in two.lines))
+            first.links.send("n2", "", VOTE)  # the reader was already waiting for this one
+            await wait_until(lambda: any("buffer space" in line.get("why", "") for line in two.lines))
             two.heard.clear()
             two.free.set()
 
             def heard() -> bool:
-                one.links.send("n2", "", VOTE)
+                first.links.send("n2", "", VOTE)
                 return bool(two.heard)
 
-            await until(heard)
+            await wait_until(heard)
 
     asyncio.run(talk())

@@ -29,10 +29,10 @@ def test_a_lost_disk_does_not_keep_other_nodes_from_starting(tmp_path: Path, sta
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     shutil.rmtree(folder / "n2")
-    with pytest.raises(CallError, match="quorate cluster replace n2") as found:
+    with pytest.raises(CallError, match="quorate cluster replace n2") as raised:
         local.start(folder, settings.read(folder), NODES)
     assert started == ["n1", "n3"]
-    assert "Nodes running on this machine: `n1`, `n3`." in found.value.problem.notes
+    assert "Nodes running on this machine: `n1`, `n3`." in raised.value.problem.notes
 
 
 def test_an_empty_node_folder_gets_the_advice_to_replace_the_node(tmp_path: Path, started: list[str]) -> None:

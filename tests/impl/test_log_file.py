@@ -44,8 +44,8 @@ def test_a_long_log_is_rotated(tmp_path: Path) -> None:
     assert process(WRITES, tmp_path, tmp_path / "log.jsonl") == 0
     files = [tmp_path / name for name in ("log.jsonl.2", "log.jsonl.1", "elsewhere", "log.jsonl")]
     assert {*tmp_path.iterdir()} == {*files}
-    found = [number for file in files for number in numbers(file)]
-    assert found == [*range(found[0], 40)]
+    logged = [number for file in files for number in numbers(file)]
+    assert logged == [*range(logged[0], 40)]
     assert numbers(files[-1])[0] == 36
     assert files[-1].read_text().endswith("also here\n")
     assert all(file.stat().st_size < 700 for file in files)

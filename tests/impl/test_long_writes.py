@@ -74,12 +74,12 @@ class Leader:
 @pytest.mark.parametrize("slow", ["packing", "writing"])
 def test_a_leader_stays_in_contact_during_a_long_write(slow: str, tmp_path: Path) -> None:
     """Otherwise it would be deposed whenever it writes a large snapshot."""
-    heard: list[bool] = []
+    signals: list[bool] = []
 
     def wait() -> None:
         for _ in range(3):
             leader.heard.clear()
-            heard.append(leader.heard.wait(60))
+            signals.append(leader.heard.wait(60))
 
     def go_on() -> None:
         """Return at once."""
@@ -91,11 +91,11 @@ def test_a_leader_stays_in_contact_during_a_long_write(slow: str, tmp_path: Path
         leader.host.submit(Input("", Timeout(Timer.ELECTION)))  # only once: a second timeout would depose it
         await leader.leads.wait()
         leader.host.submit(Input("", Request(WRITE), NullCaller()))
-        while len(heard) < 3:
+        while len(signals) < 3:
             await asyncio.sleep(0.01)
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
 
     leader: Any = None
     asyncio.run(lead())
-    assert heard == [True] * 3
+    assert signals == [True] * 3

@@ -55,24 +55,24 @@ def test_a_write_is_lost_without_the_incarnation_check(monkeypatch: pytest.Monke
 
 
 def test_only_the_failure_detector_tolerates_disk_loss() -> None:
-    places = {service: NodeConfig("n1", NODES, {}, Timing(), "") for service in SERVICES}
-    forget = [service for service, place in places.items() if assemble(service, place).tolerates_disk_loss]
+    configs = {service: NodeConfig("n1", NODES, {}, Timing(), "") for service in SERVICES}
+    forget = [service for service, config in configs.items() if assemble(service, config).tolerates_disk_loss]
     assert forget == ["failure-detector"]
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
     """Run a command, and return its exit code and output."""
-    done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return done.exit_code, done.stdout + done.stderr
+    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
+    return result.exit_code, result.stdout + result.stderr
 
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Iterator[Path]:
     """A new cluster, which is stopped when the test ends."""
-    made = tmp_path / "cluster"
-    make(made, NODES, "store")
-    yield made
-    local.stop(made, NODES)
+    folder = tmp_path / "cluster"
+    make(folder, NODES, "store")
+    yield folder
+    local.stop(folder, NODES)
 
 
 def statuses(folder: Path) -> dict[str, dict[str, Any]]:
@@ -85,7 +85,7 @@ def statuses(folder: Path) -> dict[str, dict[str, Any]]:
 
 def test_a_node_whose_disk_was_replaced_is_refused(folder: Path) -> None:
     """Even a node that missed the write refuses it. With its old disk, the node can rejoin."""
-    cluster, why = settings.read(folder), "n2 has lost its data: quorate cluster replace n2"
+    cluster, reason = settings.read(folder), "n2 has lost its data: quorate cluster replace n2"
     shutil.copytree(folder / "n2", folder / "as-made")
     local.start(folder, cluster, ["n1", "n2"])
     assert "unguarded: n3 has not been seen yet" in run("cluster", "status", cluster=folder)[1]
@@ -101,11 +101,11 @@ def test_a_node_whose_disk_was_replaced_is_refused(folder: Path) -> None:
         local.start(folder, cluster, ["n2", "n3"])
         while statuses(folder)["n2"]["role"] != "refused":
             pass
-        assert why in run("cluster", "status", cluster=folder)[1]
+        assert reason in run("cluster", "status", cluster=folder)[1]
         local.stop(folder, ["n2"])
-        said = "n2: was refused, since it has lost its data: quorate cluster replace n2\n"
-        assert run("cluster", "start", "n2", cluster=folder) == (1, said)
-        assert all(why in (folder / name / local.LOG).read_text() for name in ("n2", "n3"))
+        expected = "n2: was refused, since it has lost its data: quorate cluster replace n2\n"
+        assert run("cluster", "start", "n2", cluster=folder) == (1, expected)
+        assert all(reason in (folder / name / local.LOG).read_text() for name in ("n2", "n3"))
         local.start(folder, cluster, ["n1"])
         assert store.get("paid").content == b"order 17"
         local.stop(folder, ["n2"])
@@ -114,4 +114,4 @@ def test_a_node_whose_disk_was_replaced_is_refused(folder: Path) -> None:
         local.start(folder, cluster, ["n2"])
         while statuses(folder)["n2"]["role"] != "follower":
             pass
-        assert why not in run("cluster", "status", cluster=folder)[1]
+        assert reason not in run("cluster", "status", cluster=folder)[1]

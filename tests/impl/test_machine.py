@@ -15,12 +15,12 @@ from specs.store.machine import Machine
 
 def answers(*requests: op.Operation | op.Request, rules: Machine = machine.MACHINE) -> list[op.Answer]:
     """Apply the requests in order, and return their answers. A bare operation is applied at time 0."""
-    state, found = machine.State(), []
-    for asked in requests:
-        request = asked if isinstance(asked, op.Request) else op.Request(asked, 0)
+    state, answers = machine.State(), []
+    for query in requests:
+        request = query if isinstance(query, op.Request) else op.Request(query, 0)
         state, answer = rules.apply(state, request)
-        found.append(answer)
-    return found
+        answers.append(answer)
+    return answers
 
 
 def test_a_write_may_depend_on_the_revision() -> None:
@@ -145,13 +145,13 @@ def test_a_retried_request_takes_effect_once() -> None:
 
 def test_a_serial_number_identifies_one_request() -> None:
     """A different request with the same number is rejected. The first one can still be retried through any node."""
-    state, found = machine.State(), []
+    state, answers = machine.State(), []
     for clock, (amount, serial) in enumerate([(5, 1), (6, 1), (5, 1), (6, 2)]):
         if not clock:
             state, _ = apply(state, encode_command(op.Open(), 0, 0))
         state, answer = apply(state, encode_command(op.Add("c", amount), 7, clock, 1, serial))
-        found.append(answer)
-    assert found == [op.Count(5), op.Mistaken(), op.Count(5), op.Count(11)]
+        answers.append(answer)
+    assert answers == [op.Count(5), op.Mistaken(), op.Count(5), op.Count(11)]
 
 
 def test_the_oldest_sessions_are_evicted_first() -> None:

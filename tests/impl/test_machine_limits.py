@@ -24,11 +24,11 @@ from impl.storage.disk import DiskError, SQLiteDisk
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
     """Run a command, and return its exit code and its output on one line."""
-    done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return done.exit_code, " ".join((done.stdout + done.stderr).split())
+    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
+    return result.exit_code, " ".join((result.stdout + result.stderr).split())
 
 
-def fails(number: int) -> Callable[..., Any]:
+def make_failing(number: int) -> Callable[..., Any]:
     """Return a function that raises the given `OSError`."""
 
     def refused(file: Path, *_: Any, **__: Any) -> None:
@@ -38,7 +38,7 @@ def fails(number: int) -> Callable[..., Any]:
 
 
 @pytest.mark.parametrize(
-    ("number", "says"),
+    ("number", "expected"),
     [
         (errno.ENOSPC, "the disk is full. Free some space"),
         (errno.EROFS, "the file system is read-only"),
@@ -48,18 +48,18 @@ def fails(number: int) -> Callable[..., Any]:
     ],
 )
 def test_an_os_error_in_init_or_start_is_not_an_internal_error(
-    number: int, says: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    number: int, expected: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A failed `init` leaves nothing behind that would block the next attempt."""
     folder = tmp_path / "cluster"
     with monkeypatch.context() as patch:
-        patch.setattr("impl.cluster.creation.write", fails(number))
+        patch.setattr("impl.cluster.creation.write", make_failing(number))
         code, text = run("cluster", "init", cluster=folder)
-        assert (code, says in text) == (2, True), text
+        assert (code, expected in text) == (2, True), text
     assert run("cluster", "init", cluster=folder)[0] == 0
-    monkeypatch.setattr(local, "write_atomically", fails(number))
+    monkeypatch.setattr(local, "write_atomically", make_failing(number))
     code, text = run("cluster", "start", "n2", cluster=folder)
-    assert (code, "`n2` failed to start" in text, says in text) == (2, True, True), text
+    assert (code, "`n2` failed to start" in text, expected in text) == (2, True, True), text
 
 
 def test_a_file_where_a_folder_is_needed_is_reported(tmp_path: Path) -> None:
@@ -141,11 +141,13 @@ def test_a_port_in_use_is_reported_with_its_setting(tmp_path: Path) -> None:
     assert "`clients` of [nodes.n1] in cluster.toml" in ended.stderr
 
 
-def ports_of(folder: Path) -> list[int]:
+def assign_ports(folder: Path) -> list[int]:
     """Create a cluster, and return the ports that it was assigned."""
     make(folder, ["n1", "n2"], "store")
     return [
-        place.port for node in settings.read(folder).nodes.values() for place in (node.peers, node.clients)
+        address.port
+        for node in settings.read(folder).nodes.values()
+        for address in (node.peers, node.clients)
     ]
 
 
@@ -154,8 +156,8 @@ def test_clusters_get_distinct_ports(tmp_path: Path, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(ports, "SPAN", 200)
     monkeypatch.setattr(ports.tempfile, "gettempdir", lambda: str(tmp_path))
     with ProcessPoolExecutor(3) as pool:
-        found = [*pool.map(ports_of, [tmp_path / f"{number}" for number in range(12)])]
-    taken = [port for some in found for port in some]
+        assigned = [*pool.map(assign_ports, [tmp_path / f"{number}" for number in range(12)])]
+    taken = [port for some in assigned for port in some]
     assert len({*taken}) == len(taken) == 48
     lent_from = (
         int(ports.EPHEMERAL_RANGE_FILE.read_text().split()[0])
@@ -164,11 +166,11 @@ def test_clusters_get_distinct_ports(tmp_path: Path, monkeypatch: pytest.MonkeyP
     )
     assert max(taken) < max(lent_from, ports.PORT_LIMIT)
     monkeypatch.setattr(ports, "port_range", lambda: range(min(taken), max(taken) + 1))
-    monkeypatch.setattr(ports, "is_free", lambda port: port in found[0])
+    monkeypatch.setattr(ports, "is_free", lambda port: port in assigned[0])
     with pytest.raises(ports.CallError, match="no 4 free ports"):
-        ports_of(tmp_path / "more")
+        assign_ports(tmp_path / "more")
     (tmp_path / "0" / "cluster.toml").unlink()
-    assert sorted(ports_of(tmp_path / "more")) == sorted(found[0])
+    assert sorted(assign_ports(tmp_path / "more")) == sorted(assigned[0])
 
 
 @pytest.mark.parametrize(

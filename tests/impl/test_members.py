@@ -32,12 +32,12 @@ def entry(configuration: Members, term: int = 1) -> Any:
     return Entry(term, configuration)  # type: ignore[arg-type]  # an entry holds either
 
 
-def log_of(*entries: Any) -> Any:
+def make_log(*entries: Any) -> Any:
     """A log as a server holds it."""
     return CompactedLog(EMPTY).__add__(entries)
 
 
-def leading(*entries: Any, commit: int) -> Any:
+def make_leader(*entries: Any, commit: int) -> Any:
     """The first of three servers, which leads in term 1."""
     server = PROTOCOL.boot(ONE)
     match = Map({ONE: 0, TWO: commit, THREE: commit})
@@ -54,39 +54,39 @@ def leading(*entries: Any, commit: int) -> Any:
 
 def test_a_joining_node_gets_the_next_number() -> None:
     """A number is never reused, even after its node has left."""
-    leader = leading(WRITE, commit=1)
+    leader = make_leader(WRITE, commit=1)
     assert PROTOCOL.request(ONE, leader, MORE) is not None
     seventh = members([ONE, TWO, THREE], [Node(7)], 7, [])
     assert PROTOCOL.request(ONE, leader, seventh) is None
     left = members([ONE, TWO, THREE], [], 4, [])
-    after = leading(WRITE, entry(MORE), entry(left), commit=3)
+    after = make_leader(WRITE, entry(MORE), entry(left), commit=3)
     assert PROTOCOL.request(ONE, after, MORE) is None
     assert PROTOCOL.request(ONE, after, members([ONE, TWO, THREE], [Node(5)], 5, [])) is not None
 
 
 def test_a_leader_keeps_track_of_a_new_member_and_not_of_a_former_one() -> None:
-    joined, _ = PROTOCOL.request(ONE, leading(WRITE, commit=1), MORE)
+    joined, _ = PROTOCOL.request(ONE, make_leader(WRITE, commit=1), MORE)
     assert {*joined.match_index.keys()} == {ONE, TWO, THREE, FOUR}
-    left, _ = PROTOCOL.request(ONE, leading(WRITE, commit=1), members([ONE, TWO], [], 3, []))
+    left, _ = PROTOCOL.request(ONE, make_leader(WRITE, commit=1), members([ONE, TWO], [], 3, []))
     assert {*left.match_index.keys()} == {ONE, TWO}
-    heard, _ = PROTOCOL.receive(ONE, left, THREE, AppendReply(1, True, 2))
-    assert heard.match_index == left.match_index
+    updated, _ = PROTOCOL.receive(ONE, left, THREE, AppendReply(1, True, 2))
+    assert updated.match_index == left.match_index
     follower, _ = PROTOCOL.receive(ONE, left, THREE, AppendReply(2, False, 0))
     assert follower.role is Role.FOLLOWER
 
 
 def test_a_non_member_does_not_count_its_own_vote() -> None:
     """It knows only the initial configuration, and needs a majority of those nodes."""
-    asking, _ = PROTOCOL.timeout(FOUR, PROTOCOL.boot(FOUR), Timer.ELECTION)
-    one, _ = PROTOCOL.receive(FOUR, asking, ONE, PreVoteReply(1, True))
-    assert (one.role, one.current_term) == (Role.FOLLOWER, 0)
-    two, _ = PROTOCOL.receive(FOUR, one, TWO, PreVoteReply(1, True))
+    candidate, _ = PROTOCOL.timeout(FOUR, PROTOCOL.boot(FOUR), Timer.ELECTION)
+    after_one, _ = PROTOCOL.receive(FOUR, candidate, ONE, PreVoteReply(1, True))
+    assert (after_one.role, after_one.current_term) == (Role.FOLLOWER, 0)
+    two, _ = PROTOCOL.receive(FOUR, after_one, TWO, PreVoteReply(1, True))
     assert two.role is Role.CANDIDATE
 
 
 def test_a_log_knows_its_latest_configuration_after_truncation_or_compaction() -> None:
     fewer = members([ONE, TWO, THREE], [], 4, [])
-    log = log_of(WRITE, entry(MORE), WRITE, entry(fewer))
+    log = make_log(WRITE, entry(MORE), WRITE, entry(fewer))
     known = [None, None, MORE, MORE, fewer]
     for end in range(5):
         assert log[:end].configuration is known[end]
@@ -99,24 +99,24 @@ def test_a_log_knows_its_latest_configuration_after_truncation_or_compaction() -
 
 def test_a_store_without_membership_changes_keeps_the_released_format() -> None:
     """A command is bytes, a node is encoded by its name, and a snapshot has three fields."""
-    snapshot = log_of(WRITE).compacted(1)
-    told = CODEC.plain(InstallSnapshot(1, snapshot), InstallSnapshot)  # type: ignore[arg-type]
-    assert {*told["snapshot"]} == {"length", "last", "state"}
-    assert told["snapshot"]["last"] == {"term": 1, "command": NO_OP}
+    snapshot = make_log(WRITE).compacted(1)
+    encoded = CODEC.plain(InstallSnapshot(1, snapshot), InstallSnapshot)  # type: ignore[arg-type]
+    assert {*encoded["snapshot"]} == {"length", "last", "state"}
+    assert encoded["snapshot"]["last"] == {"term": 1, "command": NO_OP}
     assert CODEC.plain(TWO, Node) == "n2"
 
 
 def test_configurations_round_trip_through_messages_and_storage() -> None:
-    log = log_of(WRITE, entry(MORE)).compacted(2)
+    log = make_log(WRITE, entry(MORE)).compacted(2)
     sent = CODEC.pack(InstallSnapshot(1, log), InstallSnapshot)  # type: ignore[arg-type]
     assert CODEC.unpack(sent, InstallSnapshot).snapshot.configuration == MORE
     archive, state = Archive(PROTOCOL, ONE, CODEC), PROTOCOL.boot(ONE)
     state = evolve(state, log=log.__add__((entry(initial_members(3)),)), voted_for=FOUR, covered=2)
     changes = archive.changes(Batch([Step("", None, None, state, state, ())]))  # type: ignore[arg-type]
     records = {key: value for key, value in changes.items() if value is not None}
-    found = Archive(PROTOCOL, ONE, build_codec(NAMES)).states(records)[""]
-    assert (found.log.snapshot.configuration, found.log.configuration) == (MORE, initial_members(3))
-    assert found.voted_for == FOUR
+    restored = Archive(PROTOCOL, ONE, build_codec(NAMES)).states(records)[""]
+    assert (restored.log.snapshot.configuration, restored.log.configuration) == (MORE, initial_members(3))
+    assert restored.voted_for == FOUR
 
 
 @pytest.mark.parametrize("command", [1, "text", {"voters": [1]}, None])
@@ -127,15 +127,15 @@ def test_a_malformed_command_is_rejected(command: Any) -> None:
 
 def test_a_removed_node_stays_in_the_roster_until_the_removal_commits() -> None:
     """Its vote may be needed until then. Afterwards its messages are refused."""
-    roster, told = Roster(NAMES, dict.fromkeys(NAMES.values(), "https://h:0")), list[Any]()
-    roster.subscribe(told.append)
+    roster, events = Roster(NAMES, dict.fromkeys(NAMES.values(), "https://h:0")), list[Any]()
+    roster.subscribe(events.append)
     roster.follow(MORE, is_settled=True)
     fewer = members([ONE, TWO], [FOUR], 4, [NEW])
     roster.follow(fewer, is_settled=False)
     assert not roster.is_former("n3")
     roster.follow(fewer, is_settled=True)
     three = {"n1": None, "n2": None, "n3": None}
-    assert told == [
+    assert events == [
         three,
         {**three, "n4.4": "h:1"},
         {**three, "n4.4": "h:1"},
@@ -148,14 +148,14 @@ def test_a_removed_node_stays_in_the_roster_until_the_removal_commits() -> None:
 
 def test_a_newer_node_is_accepted_before_the_log_lists_it() -> None:
     """It may be the leader, and all other nodes that a new node knows may have left."""
-    roster, told = Roster(NAMES, {}), list[Any]()
-    roster.subscribe(told.append)
+    roster, events = Roster(NAMES, {}), list[Any]()
+    roster.subscribe(events.append)
     roster.meet("n5.5", "h:5")
-    assert (told[-1]["n5.5"], roster.names[Node(5)]) == ("h:5", "n5.5")
+    assert (events[-1]["n5.5"], roster.names[Node(5)]) == ("h:5", "n5.5")
     roster.follow(MORE, is_settled=True)
-    assert told[-1] == {"n1": None, "n2": None, "n3": None, "n4.4": "h:1", "n5.5": "h:5"}
+    assert events[-1] == {"n1": None, "n2": None, "n3": None, "n4.4": "h:1", "n5.5": "h:5"}
     roster.follow(members([ONE], [], 5, []), is_settled=True)
-    assert told[-1] == {"n1": None}
+    assert events[-1] == {"n1": None}
     assert roster.is_former("n5.5")
 
 
@@ -185,7 +185,7 @@ def test_no_node_is_dropped_before_its_removal_is_written() -> None:
     parts, roster = store_parts(ONE), Roster(NAMES, {})
     service: Any = Replicated(EMPTY, roster=roster)
     parts.node.states[""] = evolve(
-        leading(entry(members([ONE], [FOUR], 4, [NEW])), WRITE, commit=0), role=Role.FOLLOWER
+        make_leader(entry(members([ONE], [FOUR], 4, [NEW])), WRITE, commit=0), role=Role.FOLLOWER
     )
     parts.node.handle([*service.start(parts.node, {}), Input("", Timeout(Timer.ELECTION))])
     assert parts.node.states[""].role is Role.LEADER

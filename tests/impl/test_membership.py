@@ -33,16 +33,16 @@ ANSWERS = 60
 
 def run(folder: Path, command: str, code: int = 0) -> str:
     """Run `quorate cluster`, check its exit code, and return its output on one line."""
-    done = CliRunner().invoke(
+    result = CliRunner().invoke(
         group, ["cluster", *command.split(), "--cluster", str(folder)], prog_name="quorate"
     )
-    text = " ".join((done.stdout + done.stderr).split())
-    assert done.exit_code == code, text
+    text = " ".join((result.stdout + result.stderr).split())
+    assert result.exit_code == code, text
     return text
 
 
 @contextmanager
-def cluster_in(folder: Path, nodes: int = 3, *, journal: bool = True) -> Iterator[Path]:
+def run_cluster(folder: Path, nodes: int = 3, *, journal: bool = True) -> Iterator[Path]:
     """Run a cluster, by default with journals."""
     make(folder, [f"n{number}" for number in range(1, nodes + 1)], "store")
     cluster = evolve(settings.read(folder), journal=journal)
@@ -51,8 +51,8 @@ def cluster_in(folder: Path, nodes: int = 3, *, journal: bool = True) -> Iterato
         local.start(folder, cluster, [*cluster.nodes])
         yield folder
     finally:
-        for place in folder.glob("n*"):
-            local.kill(folder, place.name)
+        for path in folder.glob("n*"):
+            local.kill(folder, path.name)
 
 
 def members(folder: Path) -> dict[str, bool]:
@@ -63,7 +63,7 @@ def members(folder: Path) -> dict[str, bool]:
 
 def test_nodes_join_and_leave_while_clients_write(tmp_path: Path) -> None:
     """One node loses its disk and is replaced, two join, two leave, one of which may lead."""
-    with cluster_in(tmp_path / "cluster") as folder:
+    with run_cluster(tmp_path / "cluster") as folder:
         clients = Clients(StoreWorkload(folder), 3, seed=1)
         clients.start()
 
@@ -76,16 +76,16 @@ def test_nodes_join_and_leave_while_clients_write(tmp_path: Path) -> None:
             answers()
             local.kill(folder, "n2")
             (folder / "n2" / "node.db").unlink()
-            told = run(folder, "replace n2")
-            assert "n2: certificate and folder created" in told
-            assert "/n2.old-1. Delete that folder" in told
+            result = run(folder, "replace n2")
+            assert "n2: certificate and folder created" in result
+            assert "/n2.old-1. Delete that folder" in result
             answers()
             assert "votes. 4 nodes, 3 are a majority" in run(folder, "add n4")
             assert "votes. 5 nodes, 3 are a majority" in run(folder, "add n5")
             answers()
-            told = run(folder, "remove n1")
-            assert told.startswith("n1: removed. 4 nodes, 3 are a majority The old node's data is still in")
-            assert "/n1. Delete that folder" in told
+            result = run(folder, "remove n1")
+            assert result.startswith("n1: removed. 4 nodes, 3 are a majority The old node's data is still in")
+            assert "/n1. Delete that folder" in result
             assert "n3: removed. 3 nodes, 2 are a majority" in run(folder, "remove n3")
             answers()
             run(folder, "add n6")  # n6 knows none of the remaining nodes
@@ -107,7 +107,7 @@ def test_nodes_join_and_leave_while_clients_write(tmp_path: Path) -> None:
 
 def test_an_impossible_change_is_refused_with_the_reason(tmp_path: Path) -> None:
     """The membership stays as it was."""
-    with cluster_in(tmp_path / "cluster", nodes=2) as folder:
+    with run_cluster(tmp_path / "cluster", nodes=2) as folder:
         run(folder, "add n3")
         before = members(folder)
         assert "no node `n9`" in run(folder, "remove n9", code=2)
@@ -127,7 +127,7 @@ def test_an_impossible_change_is_refused_with_the_reason(tmp_path: Path) -> None
 
 def test_a_removed_node_logs_its_removal_and_exits(tmp_path: Path) -> None:
     """Here the node was down when it was removed, and its own files do not record the removal."""
-    with cluster_in(tmp_path / "cluster") as folder:
+    with run_cluster(tmp_path / "cluster") as folder:
         before = settings.read(folder)
         local.stop(folder, ["n3"])
         run(folder, "remove n3")
@@ -145,11 +145,11 @@ def test_a_removed_node_logs_its_removal_and_exits(tmp_path: Path) -> None:
 
 def test_an_interrupted_change_can_be_resumed(tmp_path: Path) -> None:
     """Here the node has joined as a learner, but its folder was never created."""
-    with cluster_in(tmp_path / "cluster") as folder:
-        place = {"name": "n4", "peers": "127.0.0.1:19991", "clients": "127.0.0.1:19992", "replaces": None}
+    with run_cluster(tmp_path / "cluster") as folder:
+        member = {"name": "n4", "peers": "127.0.0.1:19991", "clients": "127.0.0.1:19992", "replaces": None}
         with Operator(folder) as operator:
-            first = operator.request("POST", "/v1/members", json=place)
-            assert first == operator.request("POST", "/v1/members", json=place) == {"member": "n4.4"}
+            first = operator.request("POST", "/v1/members", json=member)
+            assert first == operator.request("POST", "/v1/members", json=member) == {"member": "n4.4"}
         assert members(folder)["n4.4"] is False
         run(folder, "add n4")
         assert members(folder)["n4.4"] is True
@@ -160,15 +160,15 @@ def test_an_interrupted_change_can_be_resumed(tmp_path: Path) -> None:
 
 def test_a_new_node_catches_up_from_a_snapshot_and_a_long_log(tmp_path: Path) -> None:
     """The learner starts late. An export of its folder alone must then contain all of the data."""
-    with cluster_in(tmp_path / "cluster", journal=False) as folder, StoreClient(folder) as store:
+    with run_cluster(tmp_path / "cluster", journal=False) as folder, StoreClient(folder) as store:
         values = {f"long {number}": os.urandom(100_000) for number in range(30)}
-        place = {"name": "n4", "peers": "127.0.0.1:19993", "clients": "127.0.0.1:19994", "replaces": None}
+        member = {"name": "n4", "peers": "127.0.0.1:19993", "clients": "127.0.0.1:19994", "replaces": None}
         for key, value in values.items():
             store.put(key, value)
         for number in range(2 * MAX_LOG + 500):
             if number == MAX_LOG + 100:
                 with Operator(folder) as operator:
-                    operator.request("POST", "/v1/members", json=place)
+                    operator.request("POST", "/v1/members", json=member)
             values[f"short {number % 50}"] = b"%d" % number
             store.put(f"short {number % 50}", b"%d" % number)
         run(folder, "add n4")
@@ -187,7 +187,7 @@ def test_a_new_node_catches_up_from_a_snapshot_and_a_long_log(tmp_path: Path) ->
 def test_long_lived_clients_follow_new_nodes_and_a_new_authority(tmp_path: Path) -> None:
     """None of the nodes that they started with is left."""
     with (
-        cluster_in(tmp_path / "cluster", 1, journal=False) as folder,
+        run_cluster(tmp_path / "cluster", 1, journal=False) as folder,
         StoreClient(folder, 30) as writer,
         StoreClient(folder, 30) as watcher,
     ):
@@ -230,5 +230,5 @@ def test_a_failed_change_mentions_lost_nodes_only_without_a_majority(
 
     make(tmp_path / "cluster", ["n1", "n2", "n3"], "store")
     monkeypatch.setattr(Operator, "persist", unanswered)
-    said = run(tmp_path / "cluster", "remove n3", 3)
-    assert ("same command to resume" in said, "--from-folder" in said) == (True, is_lost)
+    result = run(tmp_path / "cluster", "remove n3", 3)
+    assert ("same command to resume" in result, "--from-folder" in result) == (True, is_lost)

@@ -31,7 +31,7 @@ ADDED = members([ONE, TWO, THREE], [FOUR], 4, [NEW])
 REMOVED = members([ONE, TWO], [], 3, [])
 
 
-async def asked(leader: Any, method: str, path: str, body: Any) -> httpx.Response:
+async def send_request(leader: Any, method: str, path: str, body: Any) -> httpx.Response:
     """Send a request to the leader's membership routes, and return the response."""
     routes = Membership(StoreNode(leader, leader.service, leader.service._roster)).routes
     handlers: Any = {Refused: handle_refusal, HTTPException: handle_http_error}
@@ -61,7 +61,7 @@ def test_an_uncommitted_change_is_not_reported_as_done(
         leader.submit(Input("", Request(change), NullCaller()))
         roster = leader.service._roster
         await hosts.until(lambda: roster.members == change)
-        answer = await asked(leader, method, path, JOIN)
+        answer = await send_request(leader, method, path, JOIN)
         await hosts.stop("n1")
         return answer
 
@@ -80,7 +80,7 @@ def test_an_invalid_address_never_gets_into_the_log(kind: str, tmp_path: Path) -
         await hosts.elect("n1")
         await hosts.put("n1", "key")
         for address in ("[]:5", "h\ud800:1", "\xe9:1", "h,:1", f"{'h' * 301}:1", "h:0"):
-            answer = await asked(hosts.up["n1"], "POST", "", {**JOIN, kind: address})
+            answer = await send_request(hosts.up["n1"], "POST", "", {**JOIN, kind: address})
             assert answer.status_code == 422, address
         await hosts.put("n1", "key")
         await hosts.stop("n1", "n2")

@@ -83,7 +83,7 @@ async def serve(server: Any, over: Event) -> None:
 
 def neighbours(name: str) -> set[str]:
     """Return the names that careless escaping or normalisation could confuse with this one."""
-    found = {
+    variants = {
         name + "\n",
         name.strip(),
         name.rstrip("\n"),
@@ -92,7 +92,7 @@ def neighbours(name: str) -> set[str]:
         name.partition("?")[0],
     }
     forms = {unicodedata.normalize(form, name) for form in ("NFC", "NFD")}
-    return (found | forms | {name.replace("//", "/"), name.casefold()}) - {name, ""}
+    return (variants | forms | {name.replace("//", "/"), name.casefold()}) - {name, ""}
 
 
 def is_alone(store: StoreClient, name: str) -> None:

@@ -20,17 +20,17 @@ class Told:
 
     def events(self) -> list[str]:
         """Return the events that were logged since the last call."""
-        found, self.lines = [event for event, _ in self.lines], []
-        return found
+        logged, self.lines = [event for event, _ in self.lines], []
+        return logged
 
 
 def test_a_lasting_problem_is_logged_once() -> None:
     """An election ends before the third check, so it is not logged as a problem."""
-    told = Told()
-    notices = HealthLogger(told)
-    for trouble in (STARTS, STARTS, "", "", "a", "a", "", *"aaaa", *"bbb", "a", "", ""):
-        notices.update(Vitals(trouble), None)
-    assert [(event, *details.values()) for event, details in told.lines] == [
+    log = Told()
+    notices = HealthLogger(log)
+    for problem in (STARTS, STARTS, "", "", "a", "a", "", *"aaaa", *"bbb", "a", "", ""):
+        notices.update(Vitals(problem), None)
+    assert [(event, *details.values()) for event, details in log.lines] == [
         ("ready",),
         ("not ready", "a"),
         ("not ready", "b"),
@@ -40,23 +40,23 @@ def test_a_lasting_problem_is_logged_once() -> None:
 
 def test_each_size_threshold_is_logged_once() -> None:
     """Hovering around a threshold does not repeat the warning, but crossing it after a large deletion does."""
-    told = Told()
-    notices = HealthLogger(told)
+    log = Told()
+    notices = HealthLogger(log)
     for size in (10, 49, 50, 49, 51, 60, 76, 74, 76, 96, 97, 100, 20, 55):
         notices.update(Vitals(size=size, limit=100), None)
-    assert [details["percent"] for _, details in told.lines[1:]] == [50, 76, 96, 55]
+    assert [details["percent"] for _, details in log.lines[1:]] == [50, 76, 96, 55]
 
 
 def test_an_expiring_certificate_is_logged_once_per_threshold() -> None:
     """A new certificate ends the warnings."""
-    told, now = Told(), datetime.now(UTC)
-    notices = HealthLogger(told)
+    log, now = Told(), datetime.now(UTC)
+    notices = HealthLogger(log)
     notices.update(Vitals(), now + timedelta(days=31))
-    assert told.events() == ["ready"]
+    assert log.events() == ["ready"]
     for _ in range(3):
         notices.update(Vitals(), now + timedelta(days=6))
-    assert told.events() == ["certificate expires soon"]
+    assert log.events() == ["certificate expires soon"]
     notices.update(Vitals(), now - timedelta(days=1))
-    assert told.events() == ["certificate has expired"]
+    assert log.events() == ["certificate has expired"]
     notices.update(Vitals(), now + timedelta(days=300))
-    assert told.events() == []
+    assert log.events() == []

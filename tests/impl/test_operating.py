@@ -28,9 +28,9 @@ Sample = dict[str, float]
 def rules() -> dict[str, str]:
     """The expressions of the alerts in the docs."""
     (text,) = re.findall(r"^```yaml\n# file: quorate\.rules\.yml\n(.*?)^```$", PAGE.read_text(), re.M | re.S)
-    found = [rule for group in yaml.safe_load(text)["groups"] for rule in group["rules"]]
-    assert all({*rule} <= {"alert", "expr", "for", "annotations"} for rule in found)
-    return {rule["alert"]: rule["expr"] for rule in found}
+    rules = [rule for group in yaml.safe_load(text)["groups"] for rule in group["rules"]]
+    assert all({*rule} <= {"alert", "expr", "for", "annotations"} for rule in rules)
+    return {rule["alert"]: rule["expr"] for rule in rules}
 
 
 def fires(expression: str, before: list[Sample], now: list[Sample]) -> bool:
@@ -73,14 +73,14 @@ def sample(folder: Path, name: str) -> Sample:
     """The metrics of a node, as Prometheus reads them."""
     with StoreClient(folder, node=name) as client:
         text = client._http.get(f"{client.urls[name]}/metrics").raise_for_status().text
-    found: Sample = {"up": 1}
+    names: Sample = {"up": 1}
     for family in text_string_to_metric_families(text):
-        for one in family.samples:
-            found[one.name] = found.get(one.name, 0) + one.value
-    return found
+        for sample in family.samples:
+            names[sample.name] = names.get(sample.name, 0) + sample.value
+    return names
 
 
-def until_ready(folder: Path, name: str, status: int) -> httpx.Response:
+def wait_for_status(folder: Path, name: str, status: int) -> httpx.Response:
     """Poll a node's readiness, without a token, until it has the expected status."""
     url = f"https://{settings.read(folder).nodes[name].clients}/readyz"
     while True:
@@ -107,7 +107,7 @@ FIRES: Mapping[str, Mapping[str, float]] = {
 def test_each_alert_fires_on_its_condition_and_none_on_a_healthy_cluster(cluster: Path) -> None:
     """The test takes the metrics of real nodes, and changes a few values for each alert."""
     for name in NODES:
-        until_ready(cluster, name, 200)
+        wait_for_status(cluster, name, 200)
     before = [sample(cluster, name) for name in NODES]
     with StoreClient(cluster) as store:
         assert store.put("a", b"2").is_success
@@ -127,12 +127,12 @@ def test_the_no_leader_alert_fires_when_all_nodes_are_down() -> None:
 
 
 def test_every_metric_of_the_page_exists(cluster: Path) -> None:
-    found = " ".join(sample(cluster, "n1"))
-    told = {*re.findall(r"quorate_\w+", PAGE.read_text())} - {"quorate_requests_refused_total"}
-    assert [name for name in told if name not in found] == []
+    metrics = " ".join(sample(cluster, "n1"))
+    documented = {*re.findall(r"quorate_\w+", PAGE.read_text())} - {"quorate_requests_refused_total"}
+    assert [name for name in documented if name not in metrics] == []
 
 
-def shown(folder: Path, name: str) -> str:
+def fetch_certificate(folder: Path, name: str) -> str:
     """Return the certificate that a node presents to clients."""
     address = settings.read(folder).nodes[name].clients
     return ssl.get_server_certificate((address.host, address.port))
@@ -140,10 +140,10 @@ def shown(folder: Path, name: str) -> str:
 
 def test_a_running_node_reloads_its_certificate(cluster: Path) -> None:
     """It does so within seconds, or at once on SIGHUP, which does not terminate the node."""
-    pid, before = local.running(cluster, "n1"), shown(cluster, "n1")
+    pid, before = local.running(cluster, "n1"), fetch_certificate(cluster, "n1")
     assert pid is not None
     certificates.renew(cluster, "n1")
-    while (now := shown(cluster, "n1")) == before:
+    while (now := fetch_certificate(cluster, "n1")) == before:
         os.kill(pid, signal.SIGHUP)
         time.sleep(0.05)
     assert now == (cluster / "n1" / "node.pem").read_text()
@@ -159,8 +159,8 @@ def test_the_last_running_node_raises_the_no_leader_alert(cluster: Path) -> None
     others = [name for name in NODES if name != leader]
     for name in others:
         local.kill(cluster, name)
-    assert until_ready(cluster, leader, 503).text == "not ready: there is no leader\n"
+    assert wait_for_status(cluster, leader, 503).text == "not ready: there is no leader\n"
     now = [sample(cluster, leader)]
     assert fires(rules()["QuorateHasNoLeader"], now, now)
     local.start(cluster, settings.read(cluster), others)
-    until_ready(cluster, leader, 200)
+    wait_for_status(cluster, leader, 200)

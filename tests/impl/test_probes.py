@@ -57,7 +57,7 @@ def test_a_follower_that_answers_a_probe_gets_the_rest() -> None:
     assert len(PROTOCOL.append_to(after, TWO).message.entries) == LENGTH - 1
 
 
-def written(folder: Path, version: int, monkeypatch: pytest.MonkeyPatch) -> Path:
+def write_journal(folder: Path, version: int, monkeypatch: pytest.MonkeyPatch) -> Path:
     """The journal of a leader that commits entries while one follower is silent."""
     parts = assemble("store", NodeConfig("n1", NAMES, dict.fromkeys(NAMES, ""), Timing(), "", version))
     events = [
@@ -78,7 +78,7 @@ def written(folder: Path, version: int, monkeypatch: pytest.MonkeyPatch) -> Path
 def test_a_journal_is_validated_against_the_protocol_of_its_version(
     version: int, other: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    file = written(tmp_path, version, monkeypatch)
+    file = write_journal(tmp_path, version, monkeypatch)
     assert explain([file], None)[1] == 0
     file.write_text(file.read_text().replace(f'"version":{version},', f'"version":{other},'))
     assert explain([file], None)[1] == 1
@@ -87,7 +87,7 @@ def test_a_journal_is_validated_against_the_protocol_of_its_version(
 def test_a_journal_of_the_version_without_probes_is_archived(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    content = written(tmp_path, 3, monkeypatch).read_bytes()
-    later = written(tmp_path, 4, monkeypatch)
+    content = write_journal(tmp_path, 3, monkeypatch).read_bytes()
+    later = write_journal(tmp_path, 4, monkeypatch)
     assert (tmp_path / "journal.3.jsonl").read_bytes() == content
     assert json.loads(later.read_text().partition("\n")[0])["version"] == 4

@@ -15,33 +15,33 @@ from impl.services.store import reads
 
 def test_reads_that_come_during_a_round_share_the_next() -> None:
     async def ask() -> None:
-        given: list[Any] = []
-        said: list[Any] = []
-        node: Any = SimpleNamespace(submit=given.append, metrics=NodeMetrics())
+        states: list[Any] = []
+        calls: list[Any] = []
+        node: Any = SimpleNamespace(submit=states.append, metrics=NodeMetrics())
         waiting = reads.Reads(node)
 
         def reader(name: str) -> Any:
             return SimpleNamespace(
-                answer=lambda state: said.append((name, state)),
-                refuse=lambda *, done: said.append((name, done)),
+                answer=lambda state: calls.append((name, state)),
+                refuse=lambda *, done: calls.append((name, done)),
             )
 
         for name in "ab":
             waiting.add(reader(name))
-        assert given == []  # others may arrive in the same moment
+        assert states == []  # others may arrive in the same moment
         await asyncio.sleep(0)
-        assert len(given) == 1
+        assert len(states) == 1
         for name in "cd":
             waiting.add(reader(name))
         await asyncio.sleep(0)
-        assert (len(given), len(waiting)) == (1, 4)
-        given[0].caller.answer("then")
+        assert (len(states), len(waiting)) == (1, 4)
+        states[0].caller.answer("then")
         await asyncio.sleep(0)
-        assert said == [("a", "then"), ("b", "then")]
-        assert (len(given), len(waiting)) == (2, 2)
-        given[1].caller.refuse(done=False)
+        assert calls == [("a", "then"), ("b", "then")]
+        assert (len(states), len(waiting)) == (2, 2)
+        states[1].caller.refuse(done=False)
         await asyncio.sleep(0)
-        assert said[2:] == [("c", False), ("d", False)]
+        assert calls[2:] == [("c", False), ("d", False)]
         assert len(waiting) == 0
 
     asyncio.run(ask())

@@ -62,7 +62,7 @@ def transaction(keys: int, prefix: str) -> Request[bytes]:
     return Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))
 
 
-def started(me: Node, max_log: int = 10) -> Parts:
+def start_server(me: Node, max_log: int = 10) -> Parts:
     """A server that has just started."""
     parts = store_parts(me, max_log=max_log)
     due(parts, *[input_.event for input_ in parts.service.start(parts.node, {})])
@@ -76,7 +76,7 @@ def test_a_server_with_a_better_log_than_the_candidate_stands_at_once(
     me: Node, length: int, tries: bool
 ) -> None:
     """The candidate cannot win, and waiting for another election timeout would be slow."""
-    parts = started(me)
+    parts = start_server(me)
     entries = tuple(Entry(1, WRITE) for _ in range(length))
     leader, candidate = (other for other in (ONE, TWO, THREE) if other != me)
     due(parts, Receive(leader, AppendEntries(1, 0, 0, entries, 0)))
@@ -84,9 +84,9 @@ def test_a_server_with_a_better_log_than_the_candidate_stands_at_once(
     assert due(parts, Receive(candidate, RequestVote(2, 0, 0))) == expected
 
 
-def leading(max_log: int) -> Parts:
+def make_leader(max_log: int) -> Parts:
     """Return the leader of term 1, with its first entry replicated to all servers."""
-    parts = started(ONE, max_log)
+    parts = start_server(ONE, max_log)
     due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
     due(parts, Receive(TWO, VoteReply(1, granted=True)))
     due(parts, Receive(TWO, AppendReply(1, True, 1)), Receive(THREE, AppendReply(1, True, 1)))
@@ -95,22 +95,22 @@ def leading(max_log: int) -> Parts:
 
 def test_a_leader_sends_a_new_entry_in_the_same_batch() -> None:
     """It does not send the entry a second time."""
-    parts = leading(10)
+    parts = make_leader(10)
     assert due(parts, Request(WRITE)) == []
     assert parts.service.before_write(parts.node.handle([])) == []
 
 
 def test_a_leader_compacts_when_all_followers_have_caught_up() -> None:
     """It also compacts once it has waited long enough for a slow one."""
-    parts = leading(2)
+    parts = make_leader(2)
     due(parts, Request(WRITE), Request(WRITE))
     assert due(parts, Receive(TWO, AppendReply(1, True, 3))) == []
     assert due(parts, Receive(THREE, AppendReply(1, True, 3))) == [Timeout(Compaction.COMPACTION)]
-    alone = leading(2)
-    alone.service.patience = 2  # type: ignore[attr-defined]  # it is that of the store
-    due(alone, *[Request(WRITE)] * 4)
-    assert due(alone, Receive(TWO, AppendReply(1, True, 3))) == []
-    assert due(alone, Receive(TWO, AppendReply(1, True, 4))) == [Timeout(Compaction.COMPACTION)]
+    leader = make_leader(2)
+    leader.service.patience = 2  # type: ignore[attr-defined]  # it is that of the store
+    due(leader, *[Request(WRITE)] * 4)
+    assert due(leader, Receive(TWO, AppendReply(1, True, 3))) == []
+    assert due(leader, Receive(TWO, AppendReply(1, True, 4))) == [Timeout(Compaction.COMPACTION)]
 
 
 @pytest.mark.parametrize(
@@ -119,13 +119,15 @@ def test_a_leader_compacts_when_all_followers_have_caught_up() -> None:
 )
 def test_a_log_is_compacted_before_very_many_keys_have_changed(keys: int, same: bool, compacts: bool) -> None:
     """All clients wait while a compaction writes these keys."""
-    parts = leading(1000)
+    parts = make_leader(1000)
     due(parts, *[transaction(keys, "" if same else str(number)) for number in range(10)])
     events = due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])
     assert (Timeout(Compaction.COMPACTION) in events) is compacts
 
 
-def leading_with(connected: list[str], transactions: int, patience: int = 16, max_log: int = 1000) -> Parts:
+def make_connected_leader(
+    connected: list[str], transactions: int, patience: int = 16, max_log: int = 1000
+) -> Parts:
     """A leader with connections to some servers, and with transactions of 1000 keys in its log."""
     service = Replicated(EMPTY, max_log, Roster(NAMES, {}))
     service.patience, service.connected = patience, lambda: connected
@@ -143,7 +145,7 @@ def test_many_changed_keys_force_compaction_only_if_the_lagging_server_is_discon
     connected: str, waits: bool
 ) -> None:
     """A connected server that is catching up would otherwise need one snapshot after another."""
-    parts = leading_with([connected], 20, patience=2)
+    parts = make_connected_leader([connected], 20, patience=2)
     assert (Timeout(Compaction.COMPACTION) not in due(parts, Receive(TWO, AppendReply(1, True, 21)))) is waits
     assert Timeout(Compaction.COMPACTION) in due(parts, Receive(THREE, AppendReply(1, True, 21)))
 
@@ -153,7 +155,7 @@ def after_many_keys(
 ) -> tuple[Parts, list[Any]]:
     """Return a leader whose followers have just acknowledged many changed keys, and the events that are due."""
     monkeypatch.setattr("impl.services.store.replicated.MANY_KEYS", 9000)
-    parts = leading_with(connected, 10)
+    parts = make_connected_leader(connected, 10)
     due(parts, Receive(TWO, AppendReply(1, True, first_commit)))
     return parts, due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])
 
@@ -178,7 +180,7 @@ def test_a_leader_that_the_majority_needs_compacts_as_the_leader(monkeypatch) ->
 
 def test_an_old_snapshot_keeps_no_reference_to_later_ones() -> None:
     """Otherwise a transfer of the old snapshot would keep all later ones in memory."""
-    parts = leading(1)
+    parts = make_leader(1)
     first = parts.node.states[""].log.snapshot
     for index in range(2, 5):
         due(parts, Request(WRITE))
@@ -191,7 +193,7 @@ def test_an_old_snapshot_keeps_no_reference_to_later_ones() -> None:
 
 def test_uncommitted_bytes_are_counted() -> None:
     """This lets a partitioned leader stop accepting requests."""
-    parts = leading(10)
+    parts = make_leader(10)
     service: Any = parts.service
     due(parts, *[Request(WRITE)] * 3)
     assert service.waiting.bytes == 3 * len(WRITE)
@@ -219,7 +221,7 @@ def test_the_service_does_not_keep_firing_a_timer_that_is_not_set() -> None:
 
 def test_every_client_learns_the_outcome_of_its_request() -> None:
     """Here the entries are overwritten, and the server leads again and appends others at the same indices."""
-    parts, client = leading(10), Client()
+    parts, client = make_leader(10), Client()
     due(parts, *[Request(WRITE)] * 3, client=client)
     other = Entry(2, WRITE)
     due(parts, Receive(TWO, AppendEntries(2, 1, 1, (other,), 0)))
@@ -251,12 +253,12 @@ def test_a_sole_voter_becomes_idle_after_it_starts(entries: int) -> None:
     assert parts.node.states[""].covered == entries + 2
 
 
-@pytest.mark.parametrize(("connected", "most"), [("n3", 20), ("n2", 4)])
+@pytest.mark.parametrize(("connected", "limit"), [("n3", 20), ("n2", 4)])
 def test_a_leader_keeps_entries_for_a_server_that_installs_a_large_snapshot(
-    connected: str, most: int
+    connected: str, limit: int
 ) -> None:
     """Otherwise that server would need another snapshot right away. A disconnected server may need one anyway."""
-    parts = leading_with([connected], 0, patience=2, max_log=2)
+    parts = make_connected_leader([connected], 0, patience=2, max_log=2)
     for key in range(9):
         due(parts, Request(REQUESTS.pack(op.Request(op.Put(f"k{key}", b""), 0), op.Request)))
     assert due(parts, *[Receive(other, AppendReply(1, True, 10)) for other in (TWO, THREE)])
@@ -267,4 +269,4 @@ def test_a_leader_keeps_entries_for_a_server_that_installs_a_large_snapshot(
         kept += 1
         due(parts, Request(WRITE))
         events = due(parts, Receive(TWO, AppendReply(1, True, 10 + kept)))
-    assert kept == most
+    assert kept == limit

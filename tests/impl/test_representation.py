@@ -90,14 +90,14 @@ def overridden_rules(protocol: Any) -> set[str]:
     """Return the methods, other than hooks, that code outside the specs defines or patches for a protocol."""
     cls = type(protocol)
     constants = {field.name for field in attrs.fields(cls)}
-    found = {name for name, value in vars(protocol).items() if callable(value)}
+    result = {name for name, value in vars(protocol).items() if callable(value)}
     for owner in cls.__mro__:
         for name, value in vars(owner).items():
             # This also finds a rule that is replaced by another function of a spec.
             is_added = not is_checked(owner.__module__) and not name.startswith("_") and name not in constants
             if is_added or is_foreign(value):
-                found.add(name)
-    return found - {name for spec, names in HOOKS.items() if isinstance(protocol, spec) for name in names}
+                result.add(name)
+    return result - {name for spec, names in HOOKS.items() if isinstance(protocol, spec) for name in names}
 
 
 @pytest.mark.parametrize("service", SERVICES)
@@ -197,9 +197,9 @@ def replaced_in_specs(package: str) -> set[str]:
         module = getattr(function, "__module__", None) or ""
         return callable(function) and module.removeprefix("quorate.").partition(".")[0] == package
 
-    found = set()
+    names = set()
     for module in [module for name, module in sys.modules.items() if name.startswith("quorate.specs.")]:
-        found |= {f"{module.__name__}.{name}" for name, value in vars(module).items() if is_ours(value)}
+        names |= {f"{module.__name__}.{name}" for name, value in vars(module).items() if is_ours(value)}
         for spec in vars(module).values():
             if not isinstance(spec, type) or spec.__module__ != module.__name__:
                 continue
@@ -208,12 +208,12 @@ def replaced_in_specs(package: str) -> set[str]:
             }
             for cls in (spec, *filter(is_ours, subclasses_of(spec))):
                 hooks = {hook for base in HOOKS if issubclass(cls, base) for hook in HOOKS[base]}
-                found |= {
+                names |= {
                     f"{cls.__name__}.{name}"
                     for name in rules - hooks
                     if is_ours(inspect.getattr_static(cls, name))
                 }
-    return found
+    return names
 
 
 def test_impl_replaces_nothing_in_a_spec() -> None:

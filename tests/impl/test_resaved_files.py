@@ -44,8 +44,8 @@ def test_a_resaved_journal_gives_the_same_report(form: str, journal: str, tmp_pa
     file.write_bytes(SAVED[form](journal))
     assert is_journal(str(file))
     assert explain([file], None) == explain([plain], None)
-    found = CliRunner().invoke(group, ["validate", "raft-snapshots", str(file)])
-    assert found.stdout.startswith("PASS: the journals match the protocol"), found.output
+    result = CliRunner().invoke(group, ["validate", "raft-snapshots", str(file)])
+    assert result.stdout.startswith("PASS: the journals match the protocol"), result.output
 
 
 def test_a_reformatted_journal_is_reported_as_an_unreadable_journal(journal: str, tmp_path: Path) -> None:
@@ -54,8 +54,8 @@ def test_a_reformatted_journal_is_reported_as_an_unreadable_journal(journal: str
     file.write_text(
         journal.replace('{"format":', '{ "format" : ', 1).replace(',"version"', ',\n"version"', 1)
     )
-    found = CliRunner().invoke(group, ["validate", "raft-snapshots", str(file)])
-    assert "error[journal/unreadable]" in found.stderr
+    result = CliRunner().invoke(group, ["validate", "raft-snapshots", str(file)])
+    assert "error[journal/unreadable]" in result.stderr
 
 
 @seed(1)
@@ -116,12 +116,12 @@ SLIPS = {
 @pytest.mark.parametrize("slip", SLIPS)
 def test_a_mistake_in_the_settings_is_reported_with_its_line(slip: tuple[str, str], tmp_path: Path) -> None:
     written, right = slip
-    told, line = SLIPS[slip]
+    expected, line = SLIPS[slip]
     (tmp_path / settings.FILE).write_text(CLUSTER.replace(right, written, 1), encoding="utf-8")
     with pytest.raises(CallError) as raised:
         settings.read(tmp_path)
     problem = raised.value.problem
-    assert told in problem.why
+    assert expected in problem.why
     assert (problem.at and problem.at.line) == line
 
 

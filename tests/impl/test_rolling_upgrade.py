@@ -80,7 +80,7 @@ class Mixed:
 
 
 @contextmanager
-def mixed(folder: Path, released: Path) -> Iterator[Mixed]:
+def mixed_cluster(folder: Path, released: Path) -> Iterator[Mixed]:
     """A cluster of mixed versions, which is stopped on exit."""
     cluster = Mixed(folder, released)
     try:
@@ -96,7 +96,7 @@ def mixed(folder: Path, released: Path) -> Iterator[Mixed]:
 )
 def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, is_first: bool) -> None:
     """One node is also downgraded again. The client history must be linearizable."""
-    with mixed(tmp_path / "cluster", released) as cluster:
+    with mixed_cluster(tmp_path / "cluster", released) as cluster:
         cluster.start(*NODES, released=True)
         assert psutil.Process(local.running(cluster.folder, "n1")).environ()["PYTHONPATH"] == str(released)
         clients = Clients(StoreWorkload(cluster.folder), 3, 1)
@@ -125,7 +125,7 @@ def test_a_server_is_elected_although_a_released_node_sends_no_pre_vote(
     tmp_path: Path, released: Path
 ) -> None:
     """One node is down, and one runs the released version and lacks entries, so only the third can lead."""
-    with mixed(tmp_path / "cluster", released) as cluster:
+    with mixed_cluster(tmp_path / "cluster", released) as cluster:
         cluster.start("n1", "n3", released=True)
         cluster.start("n2")
         with StoreClient(cluster.folder, 60) as store:
@@ -142,7 +142,7 @@ def test_a_server_is_elected_although_a_released_node_sends_no_pre_vote(
 
 def test_a_released_node_never_gets_a_transaction(tmp_path: Path, released: Path) -> None:
     """New transactions are refused while it is connected. It gets the earlier ones only after its upgrade."""
-    with mixed(tmp_path / "cluster", released) as cluster:
+    with mixed_cluster(tmp_path / "cluster", released) as cluster:
         cluster.start("n1", "n2")
         with StoreClient(cluster.folder, 60) as store:
             assert store.transact(put={"a": b"1"}, lease_ms=3_600_000).is_success
@@ -165,7 +165,7 @@ def test_a_released_node_never_gets_a_transaction(tmp_path: Path, released: Path
 @pytest.mark.parametrize("released", [LATEST], indirect=True)
 def test_a_released_node_never_gets_a_fenced_transaction(tmp_path: Path, released: Path) -> None:
     """Its handshake looks current. It lags from that entry on, stays connected, and catches up once upgraded."""
-    with mixed(tmp_path / "cluster", released) as cluster:
+    with mixed_cluster(tmp_path / "cluster", released) as cluster:
         cluster.start("n1", "n2")
         with StoreClient(cluster.folder, 60) as store:
             assert store.put("a", b"0").is_success
@@ -193,7 +193,7 @@ def test_a_released_node_never_gets_a_fenced_transaction(tmp_path: Path, release
 
 def test_members_do_not_change_while_a_node_runs_the_released_version(tmp_path: Path, released: Path) -> None:
     """It could not decode the entry. The error names that node, whichever node leads."""
-    with mixed(tmp_path / "cluster", released) as cluster:
+    with mixed_cluster(tmp_path / "cluster", released) as cluster:
         cluster.start("n1", "n2")
         cluster.start("n3", released=True)
         for leads in ("n3", "n1"):

@@ -50,7 +50,7 @@ async def application(scope: Any, receive: Callable[[], Awaitable[Any]], send: A
 
 
 @asynccontextmanager
-async def running(stem: Path | None = None) -> AsyncIterator[Callable[..., Awaitable[Any]]]:
+async def running_server(stem: Path | None = None) -> AsyncIterator[Callable[..., Awaitable[Any]]]:
     """A server, and a function that connects to it."""
     server = create_server(Address("127.0.0.1", 0), application, stem)
     server.open()
@@ -71,16 +71,16 @@ async def running(stem: Path | None = None) -> AsyncIterator[Callable[..., Await
 
 
 @asynccontextmanager
-async def connected(stem: Path | None = None) -> AsyncIterator[tuple[Any, Any]]:
+async def open_connection(stem: Path | None = None) -> AsyncIterator[tuple[Any, Any]]:
     """Start a server, and yield a new connection to it."""
-    async with running(stem) as connect:
+    async with running_server(stem) as connect:
         yield await connect()
 
 
-async def sends_for_ever(begins: bytes, goes_on: bytes) -> int:
+async def sends_for_ever(begins: bytes, chunk: bytes) -> int:
     """Return how many bytes of an endless request can be sent before the server closes the connection."""
-    block, sent = goes_on * (1 << 14), 0
-    async with connected() as (_, writer):
+    block, sent = chunk * (1 << 14), 0
+    async with open_connection() as (_, writer):
         writer.write(begins)
         try:
             while sent < 64 << 20:
@@ -93,7 +93,7 @@ async def sends_for_ever(begins: bytes, goes_on: bytes) -> int:
 
 
 @pytest.mark.parametrize(
-    ("begins", "goes_on"),
+    ("begins", "chunk"),
     [
         (POST + b"X: ", b"a"),
         (POST, b"a:\r\n"),
@@ -103,9 +103,9 @@ async def sends_for_ever(begins: bytes, goes_on: bytes) -> int:
     ],
     ids=["long line", "many lines", "long URL", "lines after the body", "long line in the body"],
 )
-def test_an_endless_request_is_cut_off(begins: bytes, goes_on: bytes) -> None:
+def test_an_endless_request_is_cut_off(begins: bytes, chunk: bytes) -> None:
     """The limit here allows for the kernel's socket buffers."""
-    assert asyncio.run(sends_for_ever(begins, goes_on)) < 32 << 20
+    assert asyncio.run(sends_for_ever(begins, chunk)) < 32 << 20
 
 
 @pytest.mark.parametrize("line", [b"a:\r\n", b"a:" + b"b" * 1000 + b"\r\n"], ids=["many", "long"])
@@ -113,21 +113,21 @@ def test_too_many_headers_get_a_431(line: bytes) -> None:
     """The request is not executed, so there is exactly one response."""
 
     async def ask() -> bytes:
-        async with connected() as (reader, writer):
+        async with open_connection() as (reader, writer):
             writer.write(POST + line * 101)
-            heard: bytes = await asyncio.wait_for(reader.read(), 60)
-            return heard
+            reply: bytes = await asyncio.wait_for(reader.read(), 60)
+            return reply
 
-    heard = asyncio.run(ask())
-    assert heard.startswith(b"HTTP/1.1 431 ")
-    assert heard.count(b"HTTP/1.1") == 1
+    response = asyncio.run(ask())
+    assert response.startswith(b"HTTP/1.1 431 ")
+    assert response.count(b"HTTP/1.1") == 1
 
 
 def test_a_connection_without_a_request_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("impl.http.connection.IDLE_TIMEOUT_S", 0.05)
 
     async def wait() -> None:
-        async with running() as connect:
+        async with running_server() as connect:
             reader, _writer = await connect()
             assert await reader.read() == b""
 
@@ -136,7 +136,7 @@ def test_a_connection_without_a_request_is_closed(monkeypatch: pytest.MonkeyPatc
 
 def test_an_idle_connection_is_closed_after_its_answer(monkeypatch: pytest.MonkeyPatch) -> None:
     async def wait() -> None:
-        server, writer = await answered_once()
+        server, writer = await used_connection()
         (connection,) = server._connections
         # Shortened only now, so that the timeout cannot beat the request.
         monkeypatch.setattr("impl.http.connection.IDLE_TIMEOUT_S", 0.01)
@@ -151,7 +151,7 @@ def test_an_idle_connection_is_closed_after_its_answer(monkeypatch: pytest.Monke
     asyncio.run(wait())
 
 
-async def answered_once() -> tuple[Any, asyncio.StreamWriter]:
+async def used_connection() -> tuple[Any, asyncio.StreamWriter]:
     """A server, and the connection of a client that has had one answer."""
     server = create_server(Address("127.0.0.1", 0), application, None)
     server.open()
@@ -161,7 +161,7 @@ async def answered_once() -> tuple[Any, asyncio.StreamWriter]:
     return server, writer
 
 
-async def until_collected(reference: ref[Any]) -> None:
+async def wait_until_collected(reference: ref[Any]) -> None:
     """An event loop may hold a closed transport for a few more iterations."""
     async with asyncio.timeout(60):
         while reference() is not None:
@@ -171,7 +171,7 @@ async def until_collected(reference: ref[Any]) -> None:
 
 def test_a_connection_that_was_reset_is_forgotten() -> None:
     async def reset() -> None:
-        server, writer = await answered_once()
+        server, writer = await used_connection()
         (connection,) = server._connections
         known = ref(connection._http)
         del connection
@@ -179,7 +179,7 @@ def test_a_connection_that_was_reset_is_forgotten() -> None:
             socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
         )
         writer.transport.abort()
-        await until_collected(known)
+        await wait_until_collected(known)
         assert not server._connections
         await server.close()
 
@@ -194,11 +194,11 @@ def test_a_closed_connection_releases_its_transport_and_is_counted(monkeypatch) 
     )
 
     async def end() -> None:
-        server, writer = await answered_once()
+        server, writer = await used_connection()
         (kept,) = server._connections
         transport = ref(kept.transport)
         writer.close()
-        await until_collected(transport)
+        await wait_until_collected(transport)
         kept._out.write(b"too late")
         assert (server._connections, ended) == (set(), [7])
         await server.close()
@@ -209,7 +209,7 @@ def test_a_closed_connection_releases_its_transport_and_is_counted(monkeypatch) 
 def test_long_bodies_and_pipelined_requests_are_accepted() -> None:
 
     async def talk() -> list[bytes]:
-        async with connected() as (reader, writer):
+        async with open_connection() as (reader, writer):
             body = b"a" * (3 * connection.MAX_HEAD)
             for _ in range(2):
                 writer.write((POST + b"Content-Length: %d\r\n\r\n" % len(body) + body) * 2)
@@ -232,9 +232,9 @@ def test_a_connection_without_a_tls_handshake_is_closed(
     make(tmp_path / "cluster", ("n1",), "store")
 
     async def wait() -> bytes:
-        async with connected(tmp_path / "cluster" / "n1" / "node") as (reader, _):
-            heard: bytes = await asyncio.wait_for(reader.read(), 60)
-            return heard
+        async with open_connection(tmp_path / "cluster" / "n1" / "node") as (reader, _):
+            response: bytes = await asyncio.wait_for(reader.read(), 60)
+            return response
 
     assert asyncio.run(wait()) == b""
 
@@ -248,15 +248,15 @@ def test_unauthenticated_connections_cannot_lock_out_clients(
     make(tmp_path / "cluster", ("n1",), "store")
 
     async def crowd() -> None:
-        async with running(tmp_path / "cluster" / "n1" / "node" if secure else None) as connect:
+        async with running_server(tmp_path / "cluster" / "n1" / "node" if secure else None) as connect:
             known = None if secure else await connect()
-            await greeted(known)
+            await expect_ok(known)
             silent = [await connect() for _ in range(10)]
             for reader, _ in silent[:7]:
                 with suppress(ConnectionError):
                     assert await asyncio.wait_for(reader.read(), 60) == b""
             assert not any(reader.at_eof() for reader, _ in silent[7:])
-            await greeted(known)
+            await expect_ok(known)
 
     asyncio.run(crowd())
 
@@ -275,9 +275,9 @@ def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPa
         for _ in range(5):
             reader, writer = await asyncio.open_connection("127.0.0.1", port)
             writer.write(b"GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n")
-            heard = await asyncio.wait_for(reader.read(), 60)
-            assert heard.startswith(b"HTTP/1.1 200 ")
-            assert heard.endswith(b"\r\n\r\nok\n")
+            response = await asyncio.wait_for(reader.read(), 60)
+            assert response.startswith(b"HTTP/1.1 200 ")
+            assert response.endswith(b"\r\n\r\nok\n")
             writer.close()
         for _, writer in crowd:
             writer.close()
@@ -294,22 +294,22 @@ def test_a_flood_from_one_address_does_not_evict_a_client_from_another(
     monkeypatch.setattr("impl.http.server.MAX_UNAUTHENTICATED", 3)
 
     async def crowd() -> None:
-        async with running() as connect:
+        async with running_server() as connect:
             slow = await connect("127.0.0.2")
             silent = [await connect() for _ in range(10)]
             assert await asyncio.wait_for(silent[7][0].read(), 60) == b""
-            await greeted(slow)
+            await expect_ok(slow)
 
     asyncio.run(crowd())
 
 
 def test_a_draining_server_finishes_requests_in_progress() -> None:
     """A new request gets a 503, and its connection is then closed."""
-    goes_on, begun = asyncio.Event(), asyncio.Event()
+    resume, started = asyncio.Event(), asyncio.Event()
 
     async def slow(scope: Any, receive: Any, send: Any) -> None:
-        begun.set()
-        await goes_on.wait()
+        started.set()
+        await resume.wait()
         await application(scope, receive, send)
 
     async def leave() -> list[bytes]:
@@ -318,7 +318,7 @@ def test_a_draining_server_finishes_requests_in_progress() -> None:
         port = server.listener.getsockname()[1]
         busy, idle = [await asyncio.open_connection("127.0.0.1", port) for _ in range(2)]
         busy[1].write(POST + b"Content-Length: 0\r\n\r\n")
-        await begun.wait()
+        await started.wait()
         leaving = asyncio.create_task(server.drain())
         while server.listener.fileno() != -1:
             await asyncio.sleep(0)
@@ -327,18 +327,18 @@ def test_a_draining_server_finishes_requests_in_progress() -> None:
         idle[1].write(POST + b"Content-Length: 1\r\n\r\nx")
         refused = await asyncio.wait_for(idle[0].read(), 60)
         assert not leaving.done()
-        goes_on.set()
-        done = await asyncio.wait_for(busy[0].read(), 60)
+        resume.set()
+        response = await asyncio.wait_for(busy[0].read(), 60)
         await leaving
         await server.close()
-        return [refused, done]
+        return [refused, response]
 
-    refused, done = (answer.lower() for answer in asyncio.run(leave()))
+    refused, accepted = (answer.lower() for answer in asyncio.run(leave()))
     assert refused.startswith(b"http/1.1 503 ")
     assert b"retry-after: 1\r\n" in refused
-    assert done.startswith(b"http/1.1 200 ")
-    assert done.endswith(b"\r\n0\n")
-    for answer in (refused, done):
+    assert accepted.startswith(b"http/1.1 200 ")
+    assert accepted.endswith(b"\r\n0\n")
+    for answer in (refused, accepted):
         assert answer.count(b"connection: close\r\n") == 1
 
 
@@ -355,15 +355,15 @@ def test_a_draining_server_finishes_requests_in_progress() -> None:
 def test_every_response_has_a_date_and_forbids_caching(request_: bytes, status: bytes) -> None:
 
     async def ask() -> bytes:
-        async with connected() as (reader, writer):
+        async with open_connection() as (reader, writer):
             writer.write(request_)
-            heard: bytes = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), 60)
-            return heard.lower()
+            reply: bytes = await asyncio.wait_for(reader.readuntil(b"\r\n\r\n"), 60)
+            return reply.lower()
 
-    heard = asyncio.run(ask())
-    assert heard.split()[1] == status
-    assert b"\r\ndate: " in heard
-    assert b"\r\ncache-control: no-store\r\n" in heard
+    response = asyncio.run(ask())
+    assert response.split()[1] == status
+    assert b"\r\ndate: " in response
+    assert b"\r\ncache-control: no-store\r\n" in response
 
 
 def test_a_client_over_tls_gets_its_answer(tmp_path: Path) -> None:
@@ -377,10 +377,10 @@ def test_a_client_over_tls_gets_its_answer(tmp_path: Path) -> None:
         port = server.listener.getsockname()[1]
         reader, writer = await asyncio.open_connection("127.0.0.1", port, ssl=trusts, server_hostname="n1")
         writer.write(POST + b"Content-Length: 1\r\nConnection: close\r\n\r\nx")
-        heard = await asyncio.wait_for(reader.read(), 60)
+        response = await asyncio.wait_for(reader.read(), 60)
         writer.close()
         await server.close()
-        return heard
+        return response
 
     with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
         assert runner.run(ask()).endswith(b"\r\n\r\n1\n")
@@ -388,16 +388,16 @@ def test_a_client_over_tls_gets_its_answer(tmp_path: Path) -> None:
 
 def test_uvicorns_protocol_takes_the_arguments_that_the_server_passes() -> None:
     """The constructor is undocumented, since normally only uvicorn's own server calls it."""
-    found = [*signature(HttpToolsProtocol).parameters.values()]
+    parameters = [*signature(HttpToolsProtocol).parameters.values()]
     known = ["config", "server_state", "app_state"]
-    needed = [each.name for each in found if each.default is each.empty]
+    needed = [parameter.name for parameter in parameters if parameter.default is parameter.empty]
     assert needed == known, (
         f"uvicorn {uvicorn.__version__} makes a protocol from {needed}, and not from {known} alone.  Read `startup` in "
         "uvicorn/server.py, and change `Server.talk` in impl/http/server.py to do the same."
     )
 
 
-async def greeted(known: Any) -> None:
+async def expect_ok(known: Any) -> None:
     """Send a request on the connection, if one is given, and expect a 200."""
     if known is not None:
         reader, writer = known

@@ -21,7 +21,7 @@ from impl.storage.journal import FILE
 NODES = ("n1", "n2", "n3")
 
 
-def started(folder: Path, service: str) -> settings.Settings:
+def start_cluster(folder: Path, service: str) -> settings.Settings:
     """Start a cluster that keeps journals."""
     make(folder, NODES, service)
     cluster = evolve(settings.read(folder), journal=True)
@@ -30,7 +30,7 @@ def started(folder: Path, service: str) -> settings.Settings:
     return cluster
 
 
-def until(condition: Callable[[], bool]) -> None:
+def wait_until(condition: Callable[[], bool]) -> None:
     """Wait until the condition holds, with a timeout."""
     deadline = time.monotonic() + 60
     while not condition():
@@ -38,7 +38,7 @@ def until(condition: Callable[[], bool]) -> None:
         time.sleep(0.05)
 
 
-def explained(folder: Path) -> bool:
+def assert_journals_valid(folder: Path) -> bool:
     """Assert that the nodes' journals are a behaviour of their protocol."""
     text, code = explain([folder / name / FILE for name in NODES], None)
     assert code == 0, text
@@ -55,30 +55,30 @@ def value(folder: Path, node: str, key: str) -> bytes | None:
 def test_a_causal_store_stays_available_on_its_last_node(tmp_path: Path) -> None:
     """The other nodes get its writes when they return."""
     folder = tmp_path / "cluster"
-    cluster = started(folder, "causal-store")
+    cluster = start_cluster(folder, "causal-store")
     try:
         with StoreClient(folder, node="n1") as near:
             assert near.put("a", b"1").is_success
-        until(lambda: value(folder, "n3", "a") == b"1")
+        wait_until(lambda: value(folder, "n3", "a") == b"1")
         local.kill(folder, "n1")
         local.kill(folder, "n2")
         with StoreClient(folder, node="n3") as near:
             assert near.put("b", b"\x00\xff").is_success
             assert near.delete("a").is_success
         local.start(folder, cluster, ["n1", "n2"])
-        until(lambda: (value(folder, "n1", "a"), value(folder, "n1", "b")) == (None, b"\x00\xff"))
+        wait_until(lambda: (value(folder, "n1", "a"), value(folder, "n1", "b")) == (None, b"\x00\xff"))
         for name in NODES:
             with StoreClient(folder, node=name) as near:
-                until(lambda near=near: near.list().json()["keys"] == {"b": None})  # type: ignore[misc]
+                wait_until(lambda near=near: near.list().json()["keys"] == {"b": None})  # type: ignore[misc]
     finally:
         local.stop(folder, NODES)
-    assert explained(folder)
+    assert assert_journals_valid(folder)
 
 
 def test_a_register_fails_over_when_its_primary_is_killed(tmp_path: Path) -> None:
     """Acknowledged writes survive."""
     folder = tmp_path / "cluster"
-    cluster = started(folder, "failover")
+    cluster = start_cluster(folder, "failover")
     try:
         with StoreClient(folder) as store:
             assert store.put("a", b"x" * (4 << 10)).is_success
@@ -108,23 +108,23 @@ def test_a_register_fails_over_when_its_primary_is_killed(tmp_path: Path) -> Non
             assert store.get("a").status_code == 404
     finally:
         local.stop(folder, NODES)
-    assert explained(folder)
+    assert assert_journals_valid(folder)
 
 
 def test_only_a_dead_node_is_suspected(tmp_path: Path) -> None:
     """The suspicion ends when the node returns."""
     folder = tmp_path / "cluster"
-    cluster = started(folder, "failure-detector")
+    cluster = start_cluster(folder, "failure-detector")
 
     def suspects() -> list[list[str]]:
         return [row["suspects"] for row in collect_status(folder) if "suspects" in row]
 
     try:
-        until(lambda: suspects() == [[], [], []])
+        wait_until(lambda: suspects() == [[], [], []])
         local.kill(folder, "n2")
-        until(lambda: suspects() == [["n2"], ["n2"]])
+        wait_until(lambda: suspects() == [["n2"], ["n2"]])
         local.start(folder, cluster, ["n2"])
-        until(lambda: suspects() == [[], [], []])
+        wait_until(lambda: suspects() == [[], [], []])
     finally:
         local.stop(folder, NODES)
 
@@ -133,7 +133,7 @@ def test_only_a_dead_node_is_suspected(tmp_path: Path) -> None:
 def test_the_journals_of_banks_validate(service: str, tmp_path: Path) -> None:
     """They contain a committed and an aborted transfer."""
     folder = tmp_path / "cluster"
-    started(folder, service)
+    start_cluster(folder, service)
     try:
         with BankClient(folder) as banks:
             assert banks.transfer("cash@n1", "ann@n2", 5).is_success
@@ -142,13 +142,13 @@ def test_the_journals_of_banks_validate(service: str, tmp_path: Path) -> None:
             assert banks.balances() == {"n1": {"cash@n1": -5}, "n2": {"ann@n2": 5}, "n3": None}
     finally:
         local.stop(folder, NODES)
-    assert explained(folder)
+    assert assert_journals_valid(folder)
 
 
 def test_a_store_without_revisions_rejects_conditional_writes(tmp_path: Path) -> None:
     """Ignoring the condition would mislead the client."""
     folder = tmp_path / "cluster"
-    started(folder, "causal-store")
+    start_cluster(folder, "causal-store")
     try:
         with StoreClient(folder, node="n1") as near:
             assert near.put("a", b"1", revision=7).status_code == 422
@@ -160,16 +160,16 @@ def test_a_store_without_revisions_rejects_conditional_writes(tmp_path: Path) ->
 def test_a_journal_with_one_altered_event_fails_validation(tmp_path: Path) -> None:
     """The report starts with the location."""
     folder = tmp_path / "cluster"
-    started(folder, "store")
+    start_cluster(folder, "store")
     with StoreClient(folder) as store:
         assert store.put("a", b"1").is_success
     local.stop(folder, NODES)
-    assert explained(folder)
+    assert assert_journals_valid(folder)
     journal = folder / "n1" / FILE
     lines = journal.read_text().splitlines(keepends=True)
-    place = next(at for at, line in enumerate(lines) if '"granted":true' in line or '"success":true' in line)
-    lines[place] = (
-        lines[place].replace('"granted":true', '"granted":false').replace('"success":true', '"success":false')
+    index = next(at for at, line in enumerate(lines) if '"granted":true' in line or '"success":true' in line)
+    lines[index] = (
+        lines[index].replace('"granted":true', '"granted":false').replace('"success":true', '"success":false')
     )
     journal.write_text("".join(lines))
     text, code = explain([folder / name / FILE for name in NODES], None)
@@ -183,8 +183,8 @@ def test_the_torture_command_passes(tmp_path: Path) -> None:
 
     from checker.cli.app import group
 
-    done = CliRunner().invoke(
+    result = CliRunner().invoke(
         group, ["torture", "--seconds", "40", "--folder", str(tmp_path / "torture"), "--seed", "3"]
     )
-    assert done.exit_code == 0, done.output
-    assert "the client history is linearizable" in done.output
+    assert result.exit_code == 0, result.output
+    assert "the client history is linearizable" in result.output

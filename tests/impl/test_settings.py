@@ -18,8 +18,8 @@ from impl.network.addresses import Address
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:
     """Run a command, and return its exit code and its output on one line."""
-    done = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return done.exit_code, " ".join((done.stdout + done.stderr).split())
+    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
+    return result.exit_code, " ".join((result.stdout + result.stderr).split())
 
 
 def test_nodes_may_have_ipv6_addresses(tmp_path: Path) -> None:
@@ -66,7 +66,7 @@ STORE = 'service = "store"\n'
 
 
 @pytest.mark.parametrize(
-    ("text", "why"),
+    ("text", "reason"),
     [
         (NODE, "required field missing @ cluster.service"),
         (STORE, "required field missing @ cluster.nodes"),
@@ -78,12 +78,12 @@ STORE = 'service = "store"\n'
         (STORE + NODE.replace(".a", '."a/b"'), "No node can be called `a/b`"),
     ],
 )
-def test_missing_or_duplicate_settings_are_rejected(text: str, why: str, tmp_path: Path) -> None:
+def test_missing_or_duplicate_settings_are_rejected(text: str, reason: str, tmp_path: Path) -> None:
     """Every command that reads the settings reports the problem."""
     (tmp_path / settings.FILE).write_text(text)
     for command in ("start", "status", "stop"):
-        code, told = run("cluster", command, cluster=tmp_path)
-        assert (code, why in told) == (2, True), told
+        code, output = run("cluster", command, cluster=tmp_path)
+        assert (code, reason in output) == (2, True), output
 
 
 def test_nodes_on_one_machine_get_distinct_ports(tmp_path: Path) -> None:
@@ -95,7 +95,7 @@ def test_nodes_on_one_machine_get_distinct_ports(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("arguments", "why"),
+    ("arguments", "reason"),
     [
         ("--nodes 5 --node a=x", "--nodes and --node cannot be combined --> command line | | --nodes 5"),
         ("--node a=x --nodes 3", "--nodes and --node cannot be combined"),
@@ -105,7 +105,7 @@ def test_nodes_on_one_machine_get_distinct_ports(tmp_path: Path) -> None:
         ("--nodes 1 --service failover", "`failover` needs at least two nodes"),
     ],
 )
-def test_init_rejects_invalid_nodes_and_creates_nothing(arguments: str, why: str, tmp_path: Path) -> None:
+def test_init_rejects_invalid_nodes_and_creates_nothing(arguments: str, reason: str, tmp_path: Path) -> None:
     code, text = run("cluster", "init", *arguments.split(), cluster=tmp_path / "cluster")
-    assert (code, why in text) == (2, True), text
+    assert (code, reason in text) == (2, True), text
     assert not (tmp_path / "cluster").exists()

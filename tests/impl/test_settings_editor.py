@@ -30,11 +30,11 @@ THIRD = NodeSettings(Address("10.0.0.3", 7100), Address("10.0.0.3", 7200))
 
 def test_adding_and_removing_a_node_keeps_comments() -> None:
     before = from_toml(TEXT)
-    more = evolve(before, nodes={**before.nodes, "n3": THIRD}, began_with=["n1", "n2"])
-    text = edit_nodes(TEXT, more)
-    assert from_toml(text) == more
+    extended = evolve(before, nodes={**before.nodes, "n3": THIRD}, began_with=["n1", "n2"])
+    text = edit_nodes(TEXT, extended)
+    assert from_toml(text) == extended
     assert all(line in text for line in TEXT.splitlines())
-    fewer = evolve(more, nodes={"n1": before.nodes["n1"]})
+    fewer = evolve(extended, nodes={"n1": before.nodes["n1"]})
     assert from_toml(edit_nodes(text, fewer)) == fewer
     assert "10.0.0.2" not in edit_nodes(text, fewer)
     assert "# the old machine" in edit_nodes(text, fewer)
@@ -60,7 +60,7 @@ def test_a_nodes_addresses_can_be_changed() -> None:
 def test_other_toml_layouts_are_edited_correctly(nodes: str) -> None:
     text = f'service = "store"\n{nodes}\n'
     before = from_toml(text)
-    more = evolve(before, nodes={**before.nodes, "n3": THIRD}, began_with=["n1"])
-    assert from_toml(edit_nodes(text, more)) == more
-    fewer = evolve(more, nodes={name: node for name, node in more.nodes.items() if name != "n1"})
-    assert from_toml(edit_nodes(edit_nodes(text, more), fewer)) == fewer
+    extended = evolve(before, nodes={**before.nodes, "n3": THIRD}, began_with=["n1"])
+    assert from_toml(edit_nodes(text, extended)) == extended
+    fewer = evolve(extended, nodes={name: node for name, node in extended.nodes.items() if name != "n1"})
+    assert from_toml(edit_nodes(edit_nodes(text, extended), fewer)) == fewer

@@ -46,8 +46,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 def test_forked_workers_lose_no_write(cluster: Path) -> None:
     """The parent can still write after a child has closed the client."""
     command = [sys.executable, "-c", FORKED_WORKERS, str(cluster)]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=300)
-    assert done.stdout.split() == [str(value) for value in range(1, 42)], done.stderr
+    result = subprocess.run(command, capture_output=True, text=True, timeout=300)
+    assert result.stdout.split() == [str(value) for value in range(1, 42)], result.stderr
 
 
 def test_threads_lose_no_write_and_reuse_their_sessions(cluster: Path) -> None:

@@ -34,7 +34,7 @@ from impl.torture.clients import Clients
 from impl.torture.proxies import Proxies
 from impl.torture.run import create_links
 from impl.torture.workloads import MODELS, RegisterWorkload
-from tests.impl.test_services import NODES, explained, until
+from tests.impl.test_services import NODES, assert_journals_valid, wait_until
 
 FAST_ELECTIONS = {"ELECTION": (0.4, 0.8), "HEARTBEAT": (0.08, 0.1)}
 
@@ -45,7 +45,7 @@ def run(folder: Path, *arguments: str) -> tuple[int, str]:
 
 
 @contextmanager
-def running(folder: Path, service: str, nodes: tuple[str, ...] = NODES) -> Iterator[Proxies]:
+def running_cluster(folder: Path, service: str, nodes: tuple[str, ...] = NODES) -> Iterator[Proxies]:
     """Run a cluster that keeps journals, and whose nodes are connected through proxies."""
     make(folder, nodes, service)
     links = create_links(folder, nodes)
@@ -70,7 +70,7 @@ def wait_for_operations(clients: Clients, count: int) -> None:
         kinds = [event["f"] for event in clients.history[start:] if event["type"] == "ok"]
         return len(kinds) >= count and {*kinds} != {"read"}
 
-    until(is_done)
+    wait_until(is_done)
 
 
 ALL_SERVICES = [*SIMPLE, "causal-store", "failover"]
@@ -79,7 +79,7 @@ ALL_SERVICES = [*SIMPLE, "causal-store", "failover"]
 @pytest.mark.parametrize("service", ALL_SERVICES)
 def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service: str, tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
-    with running(folder, service) as proxies:
+    with running_cluster(folder, service) as proxies:
         workload = RegisterWorkload(folder)
         clients = Clients(workload, 6, seed=1)
         clients.start()
@@ -102,15 +102,15 @@ def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service:
     if service in MODELS:
         assert check_objects({"register": clients.history}, MODELS[service]) == (None, 0)
     assert find_failed_step(folder) is None
-    assert explained(folder)
+    assert assert_journals_valid(folder)
 
 
 @pytest.mark.parametrize("service", ["zab", "quorum-register"])
 def test_a_node_without_a_quorum_is_not_healthy(service, tmp_path):
-    with running(tmp_path, service):
-        until(lambda: run(tmp_path, "cluster", "health")[0] == 0)
+    with running_cluster(tmp_path, service):
+        wait_until(lambda: run(tmp_path, "cluster", "health")[0] == 0)
         local.stop(tmp_path, NODES[1:])
-        until(lambda: "reaches 1 of 3 nodes" in run(tmp_path, "cluster", "health")[1])
+        wait_until(lambda: "reaches 1 of 3 nodes" in run(tmp_path, "cluster", "health")[1])
         assert (run(tmp_path, "cluster", "health")[0], run(tmp_path, "cluster", "health", "--live")[0]) == (
             1,
             0,
@@ -119,7 +119,7 @@ def test_a_node_without_a_quorum_is_not_healthy(service, tmp_path):
 
 def test_a_counter_counts_on_both_sides_of_a_partition(tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
-    with running(folder, "crdt-counter", NODES[:2]) as proxies:
+    with running_cluster(folder, "crdt-counter", NODES[:2]) as proxies:
         for pair in proxies.links:
             proxies.cut(pair)
         assert run(folder, "counter", "add", "a", "5", "--node", "n1") == (0, "value 5\n")
@@ -127,12 +127,12 @@ def test_a_counter_counts_on_both_sides_of_a_partition(tmp_path: Path) -> None:
         proxies.heal()
         for node in NODES[:2]:
             with quorate.connect(folder, node=node) as store:
-                until(lambda store=store: store.counter("a") == 3)  # type: ignore[misc]
+                wait_until(lambda store=store: store.counter("a") == 3)  # type: ignore[misc]
 
 
 def test_paxos_refuses_a_second_value_and_what_it_does_not_offer(tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
-    with running(folder, "paxos", NODES[:1]), quorate.connect(folder) as store:
+    with running_cluster(folder, "paxos", NODES[:1]), quorate.connect(folder) as store:
         assert store.get("a/é") is None
         assert store.put("a/é", "1") == store.put("a/é", "1") == 0
         code, output = run(folder, "kv", "put", "a/é", "2")
@@ -155,7 +155,7 @@ def test_paxos_refuses_a_second_value_and_what_it_does_not_offer(tmp_path: Path)
 
 @pytest.mark.parametrize("service", ["causal-store", "failover"])
 def test_connect_serves_keys_and_names_what_a_service_lacks(service: str, tmp_path: Path) -> None:
-    with running(tmp_path, service, NODES[:2]), quorate.connect(tmp_path, timeout=60) as store:
+    with running_cluster(tmp_path, service, NODES[:2]), quorate.connect(tmp_path, timeout=60) as store:
 
         def write() -> bool:
             with suppress(StoreUnavailable):  # a busy machine can cause a failover
@@ -163,7 +163,7 @@ def test_connect_serves_keys_and_names_what_a_service_lacks(service: str, tmp_pa
             return False
 
         assert store.get("a") is None
-        until(write)
+        wait_until(write)
         for call in (
             lambda: store.put("a", "2", ttl=5),
             lambda: store.swap("a", "1", "2"),
@@ -181,7 +181,7 @@ def test_connect_serves_keys_and_names_what_a_service_lacks(service: str, tmp_pa
 def test_a_client_does_not_leave_its_node(tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     assert "timestamp-store" in NODE_BOUND
-    with running(folder, "timestamp-store", NODES[:2]):
+    with running_cluster(folder, "timestamp-store", NODES[:2]):
         endpoints = read_endpoints(folder)
         with StoreClient(evolve(endpoints, service="store"), 0.3) as by_url:
             assert by_url.put("a", b"1").is_success
@@ -280,7 +280,7 @@ def test_the_workload_notices_a_second_value_and_a_lost_addition(
     writes = [{"type": "ok", "f": "write", "key": "k0", "value": value} for value in "12"]
     assert RegisterWorkload(tmp_path / "paxos").find_violation(writes) == "k0 had the values ['1', '2']"
     monkeypatch.setattr("impl.torture.workloads.RECOVERS_S", 0)
-    with running(tmp_path / "counter", "crdt-counter", NODES[:1]):
+    with running_cluster(tmp_path / "counter", "crdt-counter", NODES[:1]):
         violation = RegisterWorkload(tmp_path / "counter").find_violation(
             [{"type": "ok", "key": "k0", "value": 1}]
         )
@@ -300,7 +300,7 @@ def test_export_has_the_writes_that_a_node_missed(service, tmp_path):
         service in {"crdt-counter", "timestamp-store", "causal-store"},
     )
     expected = {"a/é": -2} if is_counter else {"a/é": b"\xff"}
-    with running(folder, service) as proxies:
+    with running_cluster(folder, service) as proxies:
         for pair in proxies.links:
             if "n1" in pair:
                 proxies.cut(pair)
@@ -308,10 +308,10 @@ def test_export_has_the_writes_that_a_node_missed(service, tmp_path):
             if is_counter:
                 assert client.add("a/é", -2).is_success
             else:
-                until(lambda: succeeds(lambda: client.put("a/é", b"\xff")))
+                wait_until(lambda: succeeds(lambda: client.put("a/é", b"\xff")))
                 if service != "paxos":
-                    until(lambda: succeeds(lambda: client.put("gone", b"1")))
-                    until(lambda: succeeds(lambda: client.delete("gone")))
+                    wait_until(lambda: succeeds(lambda: client.put("gone", b"1")))
+                    wait_until(lambda: succeeds(lambda: client.delete("gone")))
         local.kill(folder, "n3")
         code, output = run(folder, "cluster", "export", str(file))
         assert (code, file.exists(), "needs 3 of 3 nodes" in output) == (

@@ -44,7 +44,7 @@ IN_THE_WORLD = {
 """Broken variants whose nodes do nothing wrong, and what the world does instead."""
 
 
-def followed(entry: Entry) -> type[Any]:
+def reference_protocol(entry: Entry) -> type[Any]:
     """Return the protocol to validate a model's nodes against. An extension is validated against itself."""
     if issubclass(entry.cls, RaftReadsLed):
         return RaftReadsLed  # a new leader appends an entry, unlike in `RaftReads`
@@ -58,7 +58,7 @@ def followed(entry: Entry) -> type[Any]:
 def nodes(*, broken: bool) -> list[Any]:
     """Return the library's node protocols as test parameters: the correct ones, or with `broken` the broken ones."""
     return [
-        pytest.param(entry.cls, followed(entry), id=entry.id)
+        pytest.param(entry.cls, reference_protocol(entry), id=entry.id)
         for entry in library()[0]
         if issubclass(entry.cls, Cluster)
         and entry.broken == broken
@@ -66,7 +66,7 @@ def nodes(*, broken: bool) -> list[Any]:
     ]
 
 
-def owning(cls: type[Any]) -> type[Any]:
+def assign_ballots(cls: type[Any]) -> type[Any]:
     """Give each Paxos node every third ballot, which a model would choose. Other classes are returned unchanged."""
     if not issubclass(cls, PaxosNodes):
         return cls
@@ -118,8 +118,8 @@ def first_caught(
     cls: type[Any], right: type[Model[Any]], seeds: int, workload: type[ProtocolSubject] = ProtocolSubject
 ) -> int | None:
     """Return the first seed whose journals fail validation against the correct protocol."""
-    protocol = with_large_bounds(owning(with_states_of(right, cls)))
-    subject, judge_ = workload(protocol), with_constants_of(owning(right), protocol)
+    protocol = with_large_bounds(assign_ballots(with_states_of(right, cls)))
+    subject, judge_ = workload(protocol), with_constants_of(assign_ballots(right), protocol)
     for seed in range(seeds):
         run = play(subject, schedule(subject, seed, ROUGH, 4))
         if run.failed or isinstance(validate(judge_, run.notes.logs), Unexplained):
@@ -171,16 +171,16 @@ def test_three_phase_commit_fails_under_a_partition() -> None:
 
 def test_a_run_is_deterministic() -> None:
     store = SimulatedStore()
-    what = schedule(store, 7, Faults(), 4)
-    first, second = play(store, what), play(store, what)
+    plan = schedule(store, 7, Faults(), 4)
+    first, second = play(store, plan), play(store, plan)
     assert (first.notes.logs, first.history) == (second.notes.logs, second.history)
 
 
 def test_without_faults_all_requests_finish() -> None:
     """Without membership changes, this takes less than two simulated seconds."""
     store = SimulatedStore()
-    what = schedule(store, 1, NONE, 4)
-    run = play(store, evolve(what, work=tuple(item for item in what.work if not isinstance(item, Change))))
+    plan = schedule(store, 1, NONE, 4)
+    run = play(store, evolve(plan, work=tuple(item for item in plan.work if not isinstance(item, Change))))
     assert (run.finished, run.seconds < 2) == (True, True)
     assert isinstance(validate(store.protocol, run.notes.logs), Explained)
 
@@ -196,8 +196,8 @@ class RaisesUponChanges(SnapshotServer):
 def test_a_rule_that_raises_on_a_membership_change_is_a_node_failure() -> None:
     """The simulated operator evaluates the leader's rules before it submits the request."""
     store = SimulatedStore(RaisesUponChanges)
-    what = schedule(store, 1, NONE, 4)
-    run = play(store, evolve(what, work=(*what.work, Change(0, 0))))
+    plan = schedule(store, 1, NONE, 4)
+    run = play(store, evolve(plan, work=(*plan.work, Change(0, 0))))
     assert run.failed is not None
     assert run.failed.endswith("raised an exception: IndexError: no such entry")
 
@@ -213,7 +213,7 @@ class CommitsAlone(SnapshotServer):
 def test_applying_uncommitted_entries_is_caught_and_the_schedule_shrinks() -> None:
     store = SimulatedStore(CommitsAlone)
     fails = lambda what: find_violation(play(store, what).history) is not None  # noqa: E731
-    first = next(what for seed in range(100) if fails(what := schedule(store, seed, Faults(), 4)))
+    first = next(plan for seed in range(100) if fails(plan := schedule(store, seed, Faults(), 4)))
     small, _ = shrink(first, fails, tries=60)
     assert fails(small)
     assert len(small.work) + len(small.strikes) < len(first.work) + len(first.strikes)
@@ -223,7 +223,7 @@ def test_applying_uncommitted_entries_is_caught_and_the_schedule_shrinks() -> No
 def test_shrinking_reports_whether_its_result_is_minimal(tries: int, work: int, least: bool) -> None:
     """That is unknown if it ran out of attempts."""
     first = evolve(schedule(SimulatedStore(), 1, NONE, 4), strikes=(), work=(*"abcd",))
-    small, known = shrink(first, lambda what: "c" in what.work, tries)
+    small, known = shrink(first, lambda plan: "c" in plan.work, tries)
     assert (len(small.work), known) == (work, least)
 
 
@@ -236,16 +236,16 @@ LEASED = [
 ]
 
 
-@pytest.mark.parametrize(("first", "one", "second", "other", "later", "wrong"), LEASED)
+@pytest.mark.parametrize(("first", "first_token", "second", "other", "later", "wrong"), LEASED)
 def test_lock_tokens_must_increase(
-    first: str, one: int, second: str, other: int, later: bool, wrong: str | None
+    first: str, first_token: int, second: str, other: int, later: bool, wrong: str | None
 ) -> None:
     """Concurrent requests may get their tokens in either order."""
-    asked = [op.Acquire("l", owner, 1) for owner in (first, second)]
-    granted = [op.Granted(token, 1) for token in (one, other)]
+    requests = [op.Acquire("l", owner, 1) for owner in (first, second)]
+    granted = [op.Granted(token, 1) for token in (first_token, other)]
     history = [
         event
-        for process, (operation, answer) in enumerate(zip(asked, granted, strict=True))
+        for process, (operation, answer) in enumerate(zip(requests, granted, strict=True))
         for event in (
             invocation_event(process, 0, operation),
             completion_event(process, 0, operation, answer),

@@ -25,7 +25,7 @@ def status(folder: Path, name: str) -> dict[str, Any]:
     return next(row for row in collect_status(folder) if row["node"] == name)
 
 
-def until(condition: Any) -> None:
+def wait_until(condition: Any) -> None:
     """Wait until the condition holds, with a timeout."""
     end = time.monotonic() + 60
     while not condition():
@@ -53,16 +53,16 @@ def test_a_slow_snapshot_transfer_does_not_depose_the_leader(tmp_path: Path) -> 
             first = _leader(folder)
             assert first
             other = next(name for name in ("n1", "n2") if name != first)
-            until(lambda: status(folder, other)["compacted"])
+            wait_until(lambda: status(folder, other)["compacted"])
             while _leader(folder) != other:
                 local.kill(folder, first)
                 local.start(folder, cluster, [first])
-                until(lambda: _leader(folder))
+                wait_until(lambda: _leader(folder))
         term = status(folder, other)["term"]
         for pair, link in links.items():
             link.delay_s = 0.02 if pair[1] == "n3" else 0
         local.start(folder, cluster, ["n3"])
-        until(lambda: status(folder, "n3").get("committed", 0) >= VALUES)
+        wait_until(lambda: status(folder, "n3").get("committed", 0) >= VALUES)
         assert (_leader(folder), status(folder, other)["term"]) == (other, term)
     finally:
         local.stop(folder, NODES)

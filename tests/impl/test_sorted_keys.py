@@ -32,8 +32,8 @@ class Store:
             self.changes.add(before, state)
         self.states.append(state)
 
-    async def page(self, state, *asked):
-        return await self.keys.listed(machine.perform(state, op.List())[1], *asked)
+    async def page(self, state, *args):
+        return await self.keys.listed(machine.perform(state, op.List())[1], *args)
 
 
 @settings(max_examples=150, deadline=None)
@@ -59,7 +59,7 @@ def test_a_page_is_the_same_with_and_without_the_index(rounds):
 
 
 def test_a_long_listing_scans_all_keys_twice_while_clients_write(monkeypatch):
-    store, looks, found = Store(), [], []
+    store, looks, keys = Store(), [], []
     store.write(op.Put(f"k{number:03}", b"") for number in range(100))
     for name in ("items", "__iter__"):
         whole = getattr(Table, name)
@@ -67,12 +67,12 @@ def test_a_long_listing_scans_all_keys_twice_while_clients_write(monkeypatch):
 
     async def main():
         while True:
-            page = await store.page(store.states[-1], "k", found[-1] if found else "", 10)
-            found.extend(page["keys"])
+            page = await store.page(store.states[-1], "k", keys[-1] if keys else "", 10)
+            keys.extend(page["keys"])
             if not page["more"]:
                 return
-            store.write([op.Put(f"other {len(found)}", b"")])
+            store.write([op.Put(f"other {len(keys)}", b"")])
 
     asyncio.run(main())
-    assert found == [f"k{number:03}" for number in range(100)]
+    assert keys == [f"k{number:03}" for number in range(100)]
     assert sum(length >= 100 for length in looks) == 2

@@ -137,7 +137,10 @@ def test_an_overloaded_node_refuses_at_once_and_recovers():
         await asyncio.sleep(0)
 
     asyncio.run(overload())
-    assert [each.event.command for each in StalledHost.inputs] == [*range(routes.MAX_REQUESTS), "admitted"]
+    assert [input_.event.command for input_ in StalledHost.inputs] == [
+        *range(routes.MAX_REQUESTS),
+        "admitted",
+    ]
 
 
 def write_all(client, spec, values):

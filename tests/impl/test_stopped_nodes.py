@@ -22,7 +22,7 @@ from impl.storage.disk import SQLiteDisk
 from impl.storage.integrity import Owner
 from specs.consensus.raft.server import Timer
 from tests.impl.hosts import NODES, Hosts
-from tests.impl.test_upgrades import unpacked
+from tests.impl.test_upgrades import unpack_node
 
 
 def contents(folder: Path) -> dict[Path, tuple[bytes, int]]:
@@ -46,13 +46,13 @@ def left(tmp_path_factory: pytest.TempPathFactory) -> Path:
         await hosts.stop("n3")
         await hosts.put("n1", "second", b"2")
         await hosts.stop("n2")
-        asked = asyncio.create_task(hosts.put("n1", "third", b"3"))
+        task = asyncio.create_task(hosts.put("n1", "third", b"3"))
         await hosts.until(lambda: len(hosts.state("n1").log) > hosts.state("n1").commit_index)
         figures = hosts.up["n1"].metrics
         turns = figures.turns
         hosts.fires("n1", Timer.HEARTBEAT)
         await hosts.until(lambda: figures.turns > turns and figures.write_began is None)
-        asked.cancel()
+        task.cancel()
         await hosts.stop("n1")
 
     asyncio.run(run())
@@ -87,10 +87,10 @@ def test_the_most_up_to_date_log_is_used(left: Path) -> None:
 
 def test_the_result_says_which_writes_may_be_missing(left: Path) -> None:
     """With a majority, none are. With fewer nodes, the caveat names the last known revision."""
-    alone = read_stopped([left / "n3"])
+    single = read_stopped([left / "n3"])
     assert (
         "1 of 3 nodes is there, which is not a majority: writes after revision 1 may be missing"
-        in alone.caveats
+        in single.caveats
     )
     two = read_stopped([left / "n3", left / "n2"])
     assert two.caveats == ["2 of 3 nodes are there, a majority: no acknowledged write is missing"]
@@ -103,9 +103,9 @@ def test_an_unreadable_folder_is_skipped(left: Path, tmp_path: Path) -> None:
     for file in (tmp_path / "cluster" / "n2").glob("node.db*"):
         file.write_bytes(b"damaged" + file.read_bytes()[7:])
     broken, good = tmp_path / "cluster" / "n2", tmp_path / "cluster" / "n3"
-    found = read_stopped([broken, good])
-    assert (found.about["node"], is_majority(found)) == ("n3", False)
-    assert "n2` cannot be read" in found.caveats[0]
+    recovered = read_stopped([broken, good])
+    assert (recovered.about["node"], is_majority(recovered)) == ("n3", False)
+    assert "n2` cannot be read" in recovered.caveats[0]
     with pytest.raises(CallError, match="cannot be read"):
         read_stopped([broken])
 
@@ -139,14 +139,14 @@ def test_a_folder_without_a_node_is_refused(name: str, left: Path, tmp_path: Pat
 @pytest.mark.parametrize("name", ["store-5-closed", "store-5-killed"])
 def test_the_data_of_an_earlier_version_are_read(name: str, tmp_path: Path) -> None:
     """The node may have been stopped cleanly or killed."""
-    found = read(unpacked(name, tmp_path / "n1"))
-    assert found.is_whole
+    recovered = read(unpack_node(name, tmp_path / "n1"))
+    assert recovered.is_whole
     assert read_stopped([tmp_path / "n1"]).state.entries["greeting"].value.startswith(b"hello")
 
 
 def test_the_data_of_another_service_are_refused(tmp_path: Path) -> None:
     with pytest.raises(CallError, match="cannot be exported"):
-        read_stopped([unpacked("bank-two-phase", tmp_path) / "n1"])
+        read_stopped([unpack_node("bank-two-phase", tmp_path) / "n1"])
 
 
 @pytest.mark.parametrize(

@@ -144,16 +144,16 @@ def test_a_write_of_one_record_is_counted_like_any_other(tmp_path: Path) -> None
         {"b": bytes(MAX_INLINE_BYTES)},
         {"b": bytes(MAX_INLINE_BYTES + 1)},
     ]
-    found = []
-    for name, more in (("one", {}), ("two", {"never there": None})):
+    dumps = []
+    for name, extra in (("one", {}), ("two", {"never there": None})):
         disk = SQLiteDisk(tmp_path / name)
         for changes in writes:
-            disk.write({**changes, **more})
+            disk.write({**changes, **extra})
         disk.close()
         with closing(sqlite3.connect(disk.path)) as raw:
-            found.append([raw.execute("select writes from node").fetchone(), *raw.iterdump()])
-    assert found[0] == found[1]
-    assert found[0][0] == (len(writes),)
+            dumps.append([raw.execute("select writes from node").fetchone(), *raw.iterdump()])
+    assert dumps[0] == dumps[1]
+    assert dumps[0][0] == (len(writes),)
     assert SQLiteDisk(tmp_path / "one").load() == {"a": b"2", "b": bytes(MAX_INLINE_BYTES + 1)}
 
 
@@ -204,14 +204,14 @@ def test_a_corrupt_record_is_detected(tmp_path: Path) -> None:
         SQLiteDisk(tmp_path).load()
 
 
-@pytest.mark.parametrize("place", range(4))
-def test_a_missing_record_is_detected(place: int, tmp_path: Path) -> None:
+@pytest.mark.parametrize("index", range(4))
+def test_a_missing_record_is_detected(index: int, tmp_path: Path) -> None:
     """Otherwise the log would be shorter, or later entries would move to earlier indices."""
     disk = SQLiteDisk(tmp_path)
     disk.write({f"state//log/{number:012}": b"an entry" for number in range(5)})
     disk.write({"state//log/000000000004": None, "state//log/000000000003": b"another entry"})
     disk.close()
-    change(tmp_path, f"delete from record where key = 'state//log/{place:012}'")
+    change(tmp_path, f"delete from record where key = 'state//log/{index:012}'")
     with pytest.raises(DiskError, match="are missing, or older"):
         SQLiteDisk(tmp_path).load()
 

@@ -42,7 +42,7 @@ ctypes.CDLL = Library
 
 
 @pytest.fixture
-def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def other_system(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Simulate such a system in every process that the test starts."""
     (tmp_path / "sitecustomize.py").write_text(ELSEWHERE)
     known = os.environ.get("PYTHONPATH", "")
@@ -50,21 +50,21 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", os.pathsep.join([str(tmp_path), str(root), *filter(None, [known])]))
 
 
-@pytest.mark.usefixtures("elsewhere")
+@pytest.mark.usefixtures("other_system")
 def test_a_cluster_elects_a_leader_without_linux_only_features(tmp_path: Path) -> None:
     folder, nodes = tmp_path / "cluster", ("n1", "n2")
     make(folder, nodes, "store")
     local.start(folder, settings.read(folder), nodes)
     try:
-        done = CliRunner().invoke(group, ["kv", "put", "a", "1", "--cluster", str(folder)])
-        assert done.exit_code == 0, done.output
+        result = CliRunner().invoke(group, ["kv", "put", "a", "1", "--cluster", str(folder)])
+        assert result.exit_code == 0, result.output
     finally:
         local.stop(folder, nodes)
     lines = [json.loads(line) for line in (folder / "n1" / "log.jsonl").read_text().splitlines()]
     assert {"event": "files", "why": "10240"} in lines
 
 
-@pytest.mark.usefixtures("elsewhere")
+@pytest.mark.usefixtures("other_system")
 def test_a_process_still_exits_with_its_parent() -> None:
     """Without a parent-death signal, a thread polls for the parent."""
     child = "import os, sys, time; from impl.system import die_with_parent; die_with_parent(int(sys.argv[1])); print(os.getpid(), flush=True); time.sleep(600)"

@@ -33,7 +33,7 @@ NODES = ("n1", "n2", "n3")
 
 
 @contextmanager
-def tortured(folder: Path) -> Iterator[subprocess.Popen[str]]:
+def start_torture(folder: Path) -> Iterator[subprocess.Popen[str]]:
     """Start the command, and yield its process once all nodes are listening."""
     command = [sys.executable, "-m", "checker", "torture", "--folder", str(folder), "--seconds", "600"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
@@ -48,7 +48,7 @@ def tortured(folder: Path) -> Iterator[subprocess.Popen[str]]:
 
 def test_nodes_do_not_outlive_a_torture_that_is_killed(tmp_path: Path) -> None:
     """The killed command has no chance to stop them."""
-    with tortured(tmp_path / "torture") as process:
+    with start_torture(tmp_path / "torture") as process:
         nodes = psutil.Process(process.pid).children()
         assert nodes
         process.kill()
@@ -57,14 +57,14 @@ def test_nodes_do_not_outlive_a_torture_that_is_killed(tmp_path: Path) -> None:
 
 def test_an_interrupted_torture_still_checks_its_history(tmp_path: Path) -> None:
     """The history is also saved."""
-    with tortured(tmp_path / "torture") as process:
+    with start_torture(tmp_path / "torture") as process:
         with StoreClient(tmp_path / "torture") as store:
             while not store.list().json()["keys"]:
                 time.sleep(0.05)
         process.send_signal(signal.SIGINT)
-        said, _ = process.communicate(timeout=60)
-    assert process.returncode == 0, said
-    assert "the client history is linearizable" in said
+        output, _ = process.communicate(timeout=60)
+    assert process.returncode == 0, output
+    assert "the client history is linearizable" in output
     assert (tmp_path / "torture" / "kv.jsonl").read_text()
 
 
@@ -76,15 +76,15 @@ def test_faults_also_apply_to_a_node_that_has_joined(tmp_path: Path, monkeypatch
         self.adds_and_removes("n1")
         self.adds_and_removes("n2")
         self.wipes("n4")
-        proxied.update(way for way, connections in self._proxies._open.items() if connections)
+        proxied.update(link for link, connections in self._proxies._open.items() if connections)
         self.wipes("n1")
         self.done.append("all")
 
     monkeypatch.setattr(Nemesis, "strike", strike)
-    found = run.torture(
+    result = run.torture(
         tmp_path / "torture", lambda: bool(proxied), seconds=600, nodes=3, clients=1, seed=0, members=True
     )
-    assert (found.noticed, found.unnoticed, found.failure) == (("n4", "n1"), (), None)
+    assert (result.noticed, result.unnoticed, result.failure) == (("n4", "n1"), (), None)
     assert {("n1", "n3"), ("n3", "n1")} <= proxied
 
 
@@ -93,8 +93,8 @@ def ends(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def stays_cut_off(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
-    for way in nemesis._proxies.links:
-        nemesis._proxies.cut(way)
+    for link in nemesis._proxies.links:
+        nemesis._proxies.cut(link)
     monkeypatch.setattr(recovery, "RECOVERS_S", 1.0)
 
 
@@ -105,8 +105,8 @@ def refuses_a_change(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
 def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
     start = local.start
 
-    def failing(*given: Any, **options: Any) -> None:
-        start(*given, **options)
+    def failing(*args: Any, **options: Any) -> None:
+        start(*args, **options)
         raise CallError("cluster/no-node", "n2 is gone")
 
     monkeypatch.setattr(local, "start", failing)
@@ -114,7 +114,7 @@ def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) ->
 
 
 @pytest.mark.parametrize(
-    ("fault", "why"),
+    ("fault", "reason"),
     [
         (ends, "no process is running for n2"),
         (stays_cut_off, "clients got no answer for 1 s"),
@@ -123,7 +123,7 @@ def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) ->
     ],
 )
 def test_a_cluster_that_does_not_recover_is_checked_and_does_not_pass(
-    fault: Any, why: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    fault: Any, reason: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     folder, struck = tmp_path / "torture", []
 
@@ -133,8 +133,8 @@ def test_a_cluster_that_does_not_recover_is_checked_and_does_not_pass(
         self.done.append("kills n2")
         struck.append(fault(self, monkeypatch))
 
-    def torture(folder: Path, stopped: Any, **given: Any) -> run.TortureResult:
-        return whole(folder, lambda: bool(struck), **given)
+    def torture(folder: Path, stopped: Any, **kwargs: Any) -> run.TortureResult:
+        return whole(folder, lambda: bool(struck), **kwargs)
 
     whole, histories = run.torture, []
     monkeypatch.setattr(run, "torture", torture)
@@ -142,11 +142,11 @@ def test_a_cluster_that_does_not_recover_is_checked_and_does_not_pass(
     monkeypatch.setattr(Nemesis, "strike", strike)
     start = Clients.start
     monkeypatch.setattr(Clients, "start", lambda self: (histories.append(self.history), start(self)))
-    done = CliRunner().invoke(group, ["torture", "--folder", str(folder), "--seconds", "600", "--members"])
-    assert done.exit_code == 3, done.output
-    assert "no membership change happened" in done.output
-    for words in ("0 of 600 s: 0 faults", "is linearizable", f"did not recover from `kills n2`: {why}"):
-        assert words in done.output
+    result = CliRunner().invoke(group, ["torture", "--folder", str(folder), "--seconds", "600", "--members"])
+    assert result.exit_code == 3, result.output
+    assert "no membership change happened" in result.output
+    for words in ("0 of 600 s: 0 faults", "is linearizable", f"did not recover from `kills n2`: {reason}"):
+        assert words in result.output
     assert (folder / "strikes.txt").read_text() == "kills n2\n"
 
 

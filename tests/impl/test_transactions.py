@@ -27,23 +27,23 @@ from tests.impl.cluster_runs import find_violation
 A, B, C = (op.Write(key, key.encode()) for key in "abc")
 
 
-def after(*operations: op.Operation) -> machine.State:
+def state_after(*operations: op.Operation) -> machine.State:
     """The state after some operations."""
     state = machine.State()
-    for each in operations:
-        state, _ = machine.perform(state, each)
+    for operation in operations:
+        state, _ = machine.perform(state, operation)
     return state
 
 
 def test_all_writes_have_one_revision() -> None:
     """The transaction's reads see the state before its writes."""
     state, answer = machine.perform(
-        after(op.Put("a", b"1"), op.Put("b", b"2")),
+        state_after(op.Put("a", b"1"), op.Put("b", b"2")),
         op.Transact((), (A, op.Write("b", None), C), ("a", "b", "c")),
     )
     assert answer == op.Committed(3, (op.Entry(b"1", 1), op.Entry(b"2", 2), None))
     assert {key: entry.revision for key, entry in state.entries.items()} == {"a": 3, "c": 3}
-    assert state.size == after(op.Put("a", b"a"), op.Put("c", b"c")).size
+    assert state.size == state_after(op.Put("a", b"a"), op.Put("c", b"c")).size
 
 
 @pytest.mark.parametrize(
@@ -60,7 +60,7 @@ def test_all_writes_have_one_revision() -> None:
 )
 def test_nothing_is_done_unless_all_conditions_hold(condition: op.Condition, revision: int) -> None:
     """The answer identifies the condition that failed."""
-    state = after(op.Put("a", b"1"))
+    state = state_after(op.Put("a", b"1"))
     true = (op.Condition("a"), op.Condition("a", 1), op.Condition("a", value=b"1"), op.Condition("c", 0))
     assert machine.perform(state, op.Transact(true, (B,)))[1] == op.Committed(2, ())
     refused = machine.perform(state, op.Transact((*true, condition), (A, B), ("a",)))
@@ -71,7 +71,7 @@ def test_a_full_store_takes_all_or_nothing(monkeypatch: pytest.MonkeyPatch) -> N
     """Deletions in the same transaction free space, wherever they come in it."""
     monkeypatch.setattr(machine, "OVERHEAD", 0)
     rules = Machine(max_size=4)
-    state = after(op.Put("a", b"123"))
+    state = state_after(op.Put("a", b"123"))
     assert rules.perform(state, op.Transact((), (B, C))) == (state, op.Full(4))
     assert rules.perform(state, op.Transact((), (B, C, op.Write("a", None))))[1] == op.Committed(2, ())
 
@@ -79,15 +79,15 @@ def test_a_full_store_takes_all_or_nothing(monkeypatch: pytest.MonkeyPatch) -> N
 def test_a_retried_transaction_takes_effect_once() -> None:
     """It gets the original answer, including the values that it read."""
     state, _ = apply(machine.State(), encode_command(op.Open(), 0, 0))
-    asked = op.Transact((op.Condition("a", 0),), (A,), ("a",))
+    request = op.Transact((op.Condition("a", 0),), (A,), ("a",))
     for _ in range(2):
-        state, answer = apply(state, encode_command(asked, 0, 0, 1, 1))
+        state, answer = apply(state, encode_command(request, 0, 0, 1, 1))
         assert (answer, state.revision) == (op.Committed(2, (None,)), 2)
 
 
 def test_cached_answers_count_towards_the_size_limit() -> None:
     """Otherwise transactions that read large values could fill the memory of all nodes."""
-    state = after(op.Open(), op.Put("a", b"x" * 5000))
+    state = state_after(op.Open(), op.Put("a", b"x" * 5000))
     size = state.size
     read = op.Transact((), (B,), ("a",))
     state, _ = apply(state, encode_command(read, 0, 0, 1, 1))
@@ -107,13 +107,13 @@ def test_cached_answers_count_towards_the_size_limit() -> None:
 
 def test_the_size_of_a_transactions_reads_is_limited() -> None:
     """A transaction that exceeds the limit writes nothing."""
-    state = after(op.Put("a", b"12"), op.Put("b", b"34"))
+    state = state_after(op.Put("a", b"12"), op.Put("b", b"34"))
     assert Machine(max_read=3).perform(state, op.Transact((), (C,), ("a", "b"))) == (state, op.TooMuch(3))
 
 
 def test_a_store_without_transactions_keeps_the_released_format() -> None:
     """Its encoded state has no new fields."""
-    state = after(op.Put("a", b"1"), op.Add("c", 1), op.Acquire("l", "me", 9), op.Open())
+    state = state_after(op.Put("a", b"1"), op.Add("c", 1), op.Acquire("l", "me", 9), op.Open())
     released = "revision now_ms clock read_ms size forgot_ms entries counters locks sessions"
     assert [*REQUESTS.plain(state, machine.State)] == released.split()
     assert REQUESTS.unpack(REQUESTS.pack(state, machine.State), machine.State) == state
@@ -143,7 +143,7 @@ def test_a_json_request_is_parsed() -> None:
 
 
 @pytest.mark.parametrize(
-    ("body", "why"),
+    ("body", "reason"),
     [
         ({}, "at least one step"),
         ({"then": []}, "there is no `then`"),
@@ -165,25 +165,25 @@ def test_a_json_request_is_parsed() -> None:
         ({"get": ["a"] * 1001}, "at most 1000 steps"),
     ],
 )
-def test_a_malformed_request_is_rejected(body: Any, why: str) -> None:
+def test_a_malformed_request_is_rejected(body: Any, reason: str) -> None:
     """The error says where the mistake is."""
     with pytest.raises(HTTPException) as refused:
         parse_transaction(body)
-    assert why in refused.value.detail
+    assert reason in refused.value.detail
 
 
 def test_a_failed_transaction_reports_the_reason() -> None:
     """The response has a message for people and structured fields for programs."""
     conditions = op.Condition("a", 3), op.Condition("b", 0), op.Condition("c"), op.Condition("d", value=b"")
-    asked = op.Transact(conditions, (), ("d", "e"))
+    request = op.Transact(conditions, (), ("d", "e"))
     answer = op.Unmet(((0, 4), (1, 5), (2, 0), (3, 6)), (op.Entry(b"\xff", 6), None))
-    response = transaction_response(asked, answer)
+    response = transaction_response(request, answer)
     assert response.status_code == 412
     assert json.loads(bytes(response.body)) == {
         "error": "not done: 'a' has revision 4; 'b' has revision 5, and should not exist; there is no 'c'; and 1 more",
         "failed": [
-            {"condition": place, "key": key, "revision": revision}
-            for place, (key, revision) in enumerate([("a", 4), ("b", 5), ("c", 0), ("d", 6)], 1)
+            {"condition": index, "key": key, "revision": revision}
+            for index, (key, revision) in enumerate([("a", 4), ("b", 5), ("c", 0), ("d", 6)], 1)
         ],
         "entries": {"d": {"base64": "/w==", "revision": 6}, "e": None},
     }
@@ -213,8 +213,8 @@ FENCED = {
 def test_a_fenced_transaction_reports_stale_tokens_apart_from_conditions() -> None:
     fenced = parse_transaction(FENCED)
     assert fenced == op.Fenced((op.Fence("l", 1),), op.Transact((op.Condition("a", 0),), (B,)))
-    assert machine.perform(after(op.Acquire("l", "me", 9)), fenced)[1] == op.Committed(2, ())
-    state = after(op.Put("a", b""), op.Acquire("l", "you", 9))
+    assert machine.perform(state_after(op.Acquire("l", "me", 9)), fenced)[1] == op.Committed(2, ())
+    state = state_after(op.Put("a", b""), op.Acquire("l", "you", 9))
     assert machine.perform(state, fenced) == (state, unmet := op.Unmet(((0, 1), (1, 2)), ()))
     assert json.loads(bytes(transaction_response(fenced, unmet).body)) == {
         "error": "not done: token 1 does not hold the lock 'l', which is held with token 2",
@@ -262,14 +262,16 @@ def test_no_earlier_version_gets_a_fenced_transaction() -> None:
 TRANSACT = Machine.transact
 
 
-def without_conditions(rules: Machine, state: machine.State, asked: op.Transact) -> machine.Outcome:
+def without_conditions(rules: Machine, state: machine.State, request: op.Transact) -> machine.Outcome:
     """A transaction that writes although a condition does not hold."""
-    return TRANSACT(rules, state, op.Transact((), asked.writes, asked.reads))
+    return TRANSACT(rules, state, op.Transact((), request.writes, request.reads))
 
 
-def half_done(rules: Machine, state: machine.State, asked: op.Transact) -> machine.Outcome:
+def half_done(rules: Machine, state: machine.State, request: op.Transact) -> machine.Outcome:
     """A transaction that forgets its last write."""
-    after, answer = TRANSACT(rules, state, op.Transact(asked.conditions, asked.writes[:-1], asked.reads))
+    after, answer = TRANSACT(
+        rules, state, op.Transact(request.conditions, request.writes[:-1], request.reads)
+    )
     return after, answer
 
 

@@ -20,25 +20,27 @@ from impl.storage.write_count import WriteCount
 RELEASED = Path(__file__).parent.parent / "released"
 
 
-def unpacked(name: str, folder: Path) -> Path:
+def unpack_node(name: str, folder: Path) -> Path:
     """Unpack a stored node folder."""
     with tarfile.open(RELEASED / f"{name}.tar.gz") as packed:
         packed.extractall(folder, filter="data")
     return folder
 
 
-@pytest.mark.parametrize(("name", "says"), [("store-5-closed", b"hello"), ("store-5-killed", b"hello again")])
+@pytest.mark.parametrize(
+    ("name", "expected"), [("store-5-closed", b"hello"), ("store-5-killed", b"hello again")]
+)
 def test_a_store_continues_from_the_files_of_an_earlier_version(
-    name: str, says: bytes, tmp_path: Path
+    name: str, expected: bytes, tmp_path: Path
 ) -> None:
     """The old node was stopped cleanly or killed. Opening the database also records its owner."""
     folder = tmp_path / "cluster"
     make(folder, ["n1"], "store")
-    unpacked(name, folder / "n1")
+    unpack_node(name, folder / "n1")
     local.start(folder, settings.read(folder), ["n1"])
     try:
         with StoreClient(folder) as store:
-            assert store.get("greeting").content == says
+            assert store.get("greeting").content == expected
             assert store.add("visits", 1).json()["value"] == 4
     finally:
         local.stop(folder, ["n1"])
@@ -47,12 +49,12 @@ def test_a_store_continues_from_the_files_of_an_earlier_version(
         SQLiteDisk(folder / "n1", Owner("n1", "another"))
 
 
-@pytest.mark.parametrize("harm", ["gone", "cut", "looked at"])
-def test_a_log_that_an_earlier_version_needs_is_still_needed(harm: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("damage", ["gone", "cut", "looked at"])
+def test_a_log_that_an_earlier_version_needs_is_still_needed(damage: str, tmp_path: Path) -> None:
     """Its database has no write count, so there is no way to tell whether it is complete without the log."""
-    folder = unpacked("store-5-killed", tmp_path / "n1")
+    folder = unpack_node("store-5-killed", tmp_path / "n1")
     log = folder / "node.db-wal"
-    match harm:
+    match damage:
         case "gone":
             log.unlink()
         case "cut":
@@ -70,13 +72,13 @@ def test_a_node_may_be_killed_while_it_opens_the_files_of_an_earlier_version(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The next start recovers all records, whenever the kill happens."""
-    folder, copies = unpacked(name, tmp_path / "n1"), []
+    folder, copies = unpack_node(name, tmp_path / "n1"), []
     for step in ("open", "set"):
         real = getattr(WriteCount, step)
 
-        def copies_first(self: WriteCount, *given: Any, real: Any = real, **named: Any) -> None:
+        def copies_first(self: WriteCount, *args: Any, real: Any = real, **kwargs: Any) -> None:
             copies.append(Path(shutil.copytree(folder, tmp_path / f"copy {len(copies)}")))
-            real(self, *given, **named)
+            real(self, *args, **kwargs)
 
         monkeypatch.setattr(WriteCount, step, copies_first)
     whole = SQLiteDisk(folder)

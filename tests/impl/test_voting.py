@@ -30,8 +30,10 @@ def decide(request: pytest.FixtureRequest) -> Iterator[Callable[..., object]]:
 
     def vote(*outcomes: object, timeout: float | None = None) -> object:
         if request.param == "threads":
-            return majority((partial(run, each) for each in outcomes), timeout=timeout)
-        return asyncio.run(majority_async((partial(run_async, each) for each in outcomes), timeout=timeout))
+            return majority((partial(run, outcome) for outcome in outcomes), timeout=timeout)
+        return asyncio.run(
+            majority_async((partial(run_async, outcome) for outcome in outcomes), timeout=timeout)
+        )
 
     yield vote
     finished.set()

@@ -25,13 +25,13 @@ SECTOR = 512
 CHANCE = Random(7)
 
 
-def crashed(disk: SQLiteDisk, folder: Path) -> Path:
+def copy_as_if_killed(disk: SQLiteDisk, folder: Path) -> Path:
     """Copy the files of an open disk, as they would be if the process were killed now."""
     shutil.copytree(disk.path.parent, folder)
     return folder
 
 
-def written(disk: SQLiteDisk, numbers: range) -> None:
+def make_writes(disk: SQLiteDisk, numbers: range) -> None:
     """Some writes of different lengths."""
     for number in numbers:
         disk.write({f"{number:03}": b"%d" % number * (3000 if number % 3 else 1)})
@@ -74,9 +74,9 @@ def test_a_killed_writer_recovers_all_acknowledged_writes(tmp_path: Path) -> Non
             assert first >= acknowledged
         time.sleep(CHANCE.uniform(0, 0.3))
         writer.kill()
-        said = writer.communicate()[0].split(b"\n")[:-1]
-        assert writer.returncode == -9, said
-        acknowledged = max([acknowledged, *map(int, said)])
+        lines = writer.communicate()[0].split(b"\n")[:-1]
+        assert writer.returncode == -9, lines
+        acknowledged = max([acknowledged, *map(int, lines)])
     assert acknowledged > 0
     disk = SQLiteDisk(tmp_path)
     assert int(disk.load()["latest"]) >= acknowledged
@@ -90,7 +90,7 @@ def test_a_torn_last_write_is_not_corruption(disk: SQLiteDisk) -> None:
     torn, anew = log.with_name("torn"), 0
     logs = [log.read_bytes()]
     for number in range(25):
-        written(disk, range(number, number + 1))
+        make_writes(disk, range(number, number + 1))
         logs.append(log.read_bytes())
     for before, after in pairwise(logs):
         anew += before[:32] != after[:32]
@@ -106,37 +106,37 @@ def test_a_torn_last_write_is_not_corruption(disk: SQLiteDisk) -> None:
 def test_a_flipped_bit_is_detected(disk: SQLiteDisk, tmp_path: Path) -> None:
     """This holds anywhere but in the last write, even if the length of the log is unknown."""
     disk._in_log = -1 << 30  # all of it stays in the log
-    written(disk, range(12))
+    make_writes(disk, range(12))
     log = disk.path.with_name(LOG)
     right, end = log.read_bytes(), log.stat().st_size
-    written(disk, range(12, 13))
+    make_writes(disk, range(12, 13))
     page = wal.FRAME.size + PAGE
     ends = range(wal.HEADER.size + wal.FRAME.size, end, page)  # the pages of all frames but the last ones
     damaged = tmp_path / "damaged"
-    for place in [*range(32), *(CHANCE.choice(ends) + CHANCE.randrange(PAGE) for _ in range(100))]:
+    for offset in [*range(32), *(CHANCE.choice(ends) + CHANCE.randrange(PAGE) for _ in range(100))]:
         content = bytearray(log.read_bytes())
-        content[place] ^= 1 << CHANCE.randrange(8)
+        content[offset] ^= 1 << CHANCE.randrange(8)
         damaged.write_bytes(content)
-        assert not wal.has_valid_header(damaged) or wal.has_lost_writes(damaged), place
+        assert not wal.has_valid_header(damaged) or wal.has_lost_writes(damaged), offset
     assert log.read_bytes().startswith(right)
 
 
-@pytest.mark.parametrize("harm", ["header", "early", "last write", "cut", "empty", "gone"])
-def test_a_node_with_a_damaged_log_refuses_to_start(harm: str, disk: SQLiteDisk, tmp_path: Path) -> None:
+@pytest.mark.parametrize("damage", ["header", "early", "last write", "cut", "empty", "gone"])
+def test_a_node_with_a_damaged_log_refuses_to_start(damage: str, disk: SQLiteDisk, tmp_path: Path) -> None:
     """Every attempt fails and leaves the files unchanged."""
-    written(disk, range(5))
+    make_writes(disk, range(5))
     disk._in_log = -1 << 30
-    written(disk, range(5, 30))
-    folder = crashed(disk, tmp_path / "crashed")
+    make_writes(disk, range(5, 30))
+    folder = copy_as_if_killed(disk, tmp_path / "crashed")
     log = folder / LOG
-    content, frames = bytearray(log.read_bytes()), frames_of(log)
+    content, frames = bytearray(log.read_bytes()), count_frames(log)
     end = wal.HEADER.size + frames * (wal.FRAME.size + PAGE)
-    match harm:
+    match damage:
         case "header" | "early" | "last write":
-            content[{"header": 5, "early": 5000, "last write": end - 1}[harm]] ^= 1
+            content[{"header": 5, "early": 5000, "last write": end - 1}[damage]] ^= 1
             log.write_bytes(content)
         case "cut" | "empty":
-            log.write_bytes(content[: end - 1 if harm == "cut" else 0])
+            log.write_bytes(content[: end - 1 if damage == "cut" else 0])
         case "gone":
             log.unlink()
     before = {file.name: file.read_bytes() for file in folder.iterdir()}
@@ -147,7 +147,7 @@ def test_a_node_with_a_damaged_log_refuses_to_start(harm: str, disk: SQLiteDisk,
     assert after == before
 
 
-def frames_of(log: Path) -> int:
+def count_frames(log: Path) -> int:
     """Count the valid frames of a log, which are those that have its salts."""
     with log.open("rb") as file:
         salts = file.read(wal.HEADER.size)[16:24]

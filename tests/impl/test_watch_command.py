@@ -11,7 +11,7 @@ def test_a_watch_without_an_answer_names_its_revision(tmp_path, monkeypatch):
     folder, begin = tmp_path / "cluster", StoreClient.__init__
     make(folder, ("n1",), "store")
     monkeypatch.setattr(
-        StoreClient, "__init__", lambda *given, **named: begin(*given, **named, patience_s=0.1)
+        StoreClient, "__init__", lambda *args, **kwargs: begin(*args, **kwargs, patience_s=0.1)
     )
-    code, said = run("kv", "watch", "a", "--after", "7", cluster=folder)
-    assert (code, said.splitlines()[-1]) == (3, "To resume without missing a change, use `--after 7`.")
+    code, output = run("kv", "watch", "a", "--after", "7", cluster=folder)
+    assert (code, output.splitlines()[-1]) == (3, "To resume without missing a change, use `--after 7`.")

@@ -47,7 +47,7 @@ class Node(Log):
         return await self.route.watch(Request(scope))
 
 
-async def told(response: Any, count: int) -> list[Any]:
+async def read_lines(response: Any, count: int) -> list[Any]:
     """The next lines of a response."""
     lines: list[Any] = []
     while len(lines) < count:
@@ -62,18 +62,18 @@ def test_a_line_has_all_changes_of_a_revision() -> None:
     async def watch() -> None:
         node.ask(op.Put("a", b"1"))
         late, early = await node.watch("prefix="), await node.watch("key=b&after=0")
-        assert await told(late, 1) == [{"revision": 1, "changes": []}]
+        assert await read_lines(late, 1) == [{"revision": 1, "changes": []}]
         writes = op.Write("a", None), op.Write("b", b"\xff", 100), op.Write("c", "ä".encode())
         node.ask(op.Transact((), writes))
         node.ask(op.Put("d", b""), now_ms=100)
         a, b, c = {"key": "a", "deleted": True}, {"key": "b", "base64": "/w=="}, {"key": "c", "value": "ä"}
         gone = {"key": "b", "expired": True}
-        assert await told(late, 3) == [
+        assert await read_lines(late, 3) == [
             {"revision": 2, "changes": [a, b, c]},
             {"revision": 3, "changes": [gone]},
             {"revision": 4, "changes": [{"key": "d", "value": ""}]},
         ]
-        assert [line["changes"] for line in await told(early, 3)] == [[], [b], [gone]]
+        assert [line["changes"] for line in await read_lines(early, 3)] == [[], [b], [gone]]
         await late.body_iterator.aclose()
         assert len(node.watchers) == 1
 
@@ -88,7 +88,7 @@ def test_the_stream_ends_when_the_node_stops_or_is_partitioned(monkeypatch: pyte
         node = Node()
         response = await node.watch("key=a")
         node.ask(op.Put("b", b""))
-        assert [line["revision"] for line in await told(response, 3)] == [0, 1, 1]
+        assert [line["revision"] for line in await read_lines(response, 3)] == [0, 1, 1]
         if ends == "stops":
             node.watchers.end()
         else:
@@ -101,7 +101,7 @@ def test_the_stream_ends_when_the_node_stops_or_is_partitioned(monkeypatch: pyte
 
 
 @pytest.mark.parametrize(
-    ("query", "why"),
+    ("query", "reason"),
     [
         ("", "specify either"),
         ("key=a&prefix=b", "specify either"),
@@ -110,14 +110,14 @@ def test_the_stream_ends_when_the_node_stops_or_is_partitioned(monkeypatch: pyte
         ("key=a&since=8", "no parameter `since`"),
     ],
 )
-def test_an_invalid_request_is_rejected(query: str, why: str) -> None:
+def test_an_invalid_request_is_rejected(query: str, reason: str) -> None:
     """A future revision must come from another store."""
     node = Node()
     for _ in range(7):
         node.ask(op.Put("a", b""))
     with pytest.raises(HTTPException) as refused:
         asyncio.run(node.watch(query))
-    assert why in refused.value.detail
+    assert reason in refused.value.detail
 
 
 def test_a_watch_from_a_compacted_revision_fails() -> None:
@@ -160,11 +160,13 @@ class Nodes:
 def lines(*revisions: int, cut: str = "") -> httpx.Response:
     """Build a response with a line for each revision. Odd revisions have no changes."""
     changes = {0: [{"key": "k", "value": ""}], 1: []}
-    text = "".join(json.dumps({"revision": each, "changes": changes[each % 2]}) + "\n" for each in revisions)
+    text = "".join(
+        json.dumps({"revision": revision, "changes": changes[revision % 2]}) + "\n" for revision in revisions
+    )
     return httpx.Response(200, text=text + cut)
 
 
-def watching(nodes: Nodes, after: int | None = None) -> Watching:
+def make_client(nodes: Nodes, after: int | None = None) -> Watching:
     """The client, with these nodes."""
     return Watching(nodes, "k", after=after)  # type: ignore[arg-type]
 
@@ -175,7 +177,7 @@ def test_a_client_resumes_from_its_last_revision() -> None:
     nodes = Nodes(
         leader, lines(3, 4, 6, cut='{"revision": 8, "cha'), httpx.ReadTimeout(""), lines(8, 9), lines(10)
     )
-    assert [line["revision"] for line in islice(watching(nodes), 4)] == [4, 6, 8, 10]
+    assert [line["revision"] for line in islice(make_client(nodes), 4)] == [4, 6, 8, 10]
     assert nodes.asked == ["a", "b", "a&after=6", "b&after=6", "a&after=9"]
 
 
@@ -196,32 +198,32 @@ def idle(monkeypatch: pytest.MonkeyPatch) -> Callable[..., httpx.Response]:
 
 def test_an_idle_watch_fails_over(idle: Callable[..., httpx.Response]) -> None:
     nodes = Nodes(idle(1, 2), idle(3), idle(3, 3), idle(3), lines(4))
-    assert [line["revision"] for line in islice(watching(nodes), 2)] == [2, 4]
+    assert [line["revision"] for line in islice(make_client(nodes), 2)] == [2, 4]
 
 
 def test_a_watch_ends_if_all_nodes_are_cut_off(idle: Callable[..., httpx.Response]) -> None:
     """Each of them opens a stream, but reports no progress."""
     nodes = Nodes(idle(1), idle(1), idle(1), lines(2))
     with pytest.raises(Unanswered):
-        next(iter(watching(nodes)))
+        next(iter(make_client(nodes)))
     assert len(nodes.asked) == 3
 
 
 def test_a_client_asks_all_nodes_before_it_gives_up() -> None:
     """A node that has been running for longer may still have the changes."""
     gone = [httpx.Response(410, json={"error": "gone", "revision": since}) for since in (9, 7, 8)]
-    assert next(iter(watching(Nodes(gone[0], lines(6)), 5)))["revision"] == 6
+    assert next(iter(make_client(Nodes(gone[0], lines(6)), 5)))["revision"] == 6
     with pytest.raises(Forgotten) as forgotten:
-        next(iter(watching(Nodes(*gone), 5)))
+        next(iter(make_client(Nodes(*gone), 5)))
     assert (forgotten.value.after, forgotten.value.since) == (5, 7)
 
 
 def test_a_client_reports_why_its_watch_ended() -> None:
     """Either the store never had the revision, or no node answers."""
     with pytest.raises(Refused, match="never had"):
-        next(iter(watching(Nodes(httpx.Response(422, json={"error": "has never had 5"})), 5)))
+        next(iter(make_client(Nodes(httpx.Response(422, json={"error": "has never had 5"})), 5)))
     earlier = httpx.Response(404, json={"error": "Not Found"})
     nodes = Nodes(earlier)
     nodes.patience_s = 0.1
     with pytest.raises(Unanswered, match="0 of 2 nodes run"):
-        next(iter(watching(nodes, 5)))
+        next(iter(make_client(nodes, 5)))

@@ -41,11 +41,11 @@ def test_each_request_produces_its_changes() -> None:
     ]
 
 
-def random_request(chance: Random) -> op.Operation:
+def random_request(rng: Random) -> op.Operation:
     """Return a random write, which may have no effect."""
-    key, value = chance.choice(["a", "ab", "b"]), b"%d" % chance.getrandbits(30)
-    writes = op.Write(key, value, chance.choice([0, 150])), op.Write("c", chance.choice([None, value]))
-    return chance.choice(
+    key, value = rng.choice(["a", "ab", "b"]), b"%d" % rng.getrandbits(30)
+    writes = op.Write(key, value, rng.choice([0, 150])), op.Write("c", rng.choice([None, value]))
+    return rng.choice(
         [op.Put(key, value), op.Delete(key), op.Add("n", 1), op.Transact((), writes), op.Transact((), writes)]
     )
 
@@ -56,19 +56,19 @@ def test_watchers_get_every_change_once(seed: int, monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(watching, "MAX_WAITING", 3)
     monkeypatch.setattr(watching, "SCAN_LIMIT", 2)
     monkeypatch.setattr(watching, "MAX_BYTES", 15 + 15 * (seed % 2))
-    chance, log = Random(seed), Log()
+    rng, log = Random(seed), Log()
     readers: list[tuple[Watcher, int, list[Change]]] = []
     for now_ms in range(0, 4000, 20):
-        log.ask(random_request(chance), now_ms)
-        if chance.random() < 0.1:
-            prefix, since = chance.random() < 0.5, chance.randrange(log.changes.revision + 1)
-            readers.append((log.watch(chance.choice(["a", "b", ""]), since, prefix=prefix), since, []))
-        for watcher, _, found in readers:
-            if chance.random() < 0.2:
-                found += log.watchers.take(watcher)
-    for watcher, since, found in readers:
-        found += log.all_for(watcher)
-        assert found == [each for each in log.every if each.revision > since and each.key in watcher.keys]
+        log.ask(random_request(rng), now_ms)
+        if rng.random() < 0.1:
+            prefix, since = rng.random() < 0.5, rng.randrange(log.changes.revision + 1)
+            readers.append((log.watch(rng.choice(["a", "b", ""]), since, prefix=prefix), since, []))
+        for watcher, _, received in readers:
+            if rng.random() < 0.2:
+                received += log.watchers.take(watcher)
+    for watcher, since, received in readers:
+        received += log.all_for(watcher)
+        assert received == [item for item in log.every if item.revision > since and item.key in watcher.keys]
         log.watchers.remove(watcher)
     assert len(readers) > 5
     assert not len(log.watchers)
@@ -80,7 +80,7 @@ def test_old_changes_are_dropped_by_whole_revisions(monkeypatch: pytest.MonkeyPa
     log = Log()
     late = log.watch("k0")
     for _ in range(20):
-        log.ask(op.Transact((), tuple(op.Write(f"k{place}", b"") for place in range(3))))
+        log.ask(op.Transact((), tuple(op.Write(f"k{index}", b"") for index in range(3))))
     assert log.changes.since >= 17
     with pytest.raises(HistoryCompacted) as missing:
         log.changes.after(log.changes.since - 1)
@@ -146,7 +146,7 @@ PUT = {"process": 0, "type": "ok", "f": "put", "key": "a", "value": "1", "versio
 
 
 @pytest.mark.parametrize(
-    ("history", "why"),
+    ("history", "reason"),
     [
         ([PUT, watch_event("w", 0, 0, 3, [Change(3, "a", b"1")])], None),
         ([PUT, watch_event("w", 0, 0, 2, []), watch_event("w", 0, 2, 3, [Change(3, "a", b"1")])], None),
@@ -164,7 +164,7 @@ PUT = {"process": 0, "type": "ok", "f": "put", "key": "a", "value": "1", "versio
         ),
     ],
 )
-def test_the_check_of_watch_histories(history: list[Any], why: str | None) -> None:
+def test_the_check_of_watch_histories(history: list[Any], reason: str | None) -> None:
     """A watcher must get all changes of the revisions that it has seen, and agree with other watchers."""
-    found = find_watch_violation(history)
-    assert found is None if why is None else why in (found or "")
+    violation = find_watch_violation(history)
+    assert violation is None if reason is None else reason in (violation or "")

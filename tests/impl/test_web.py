@@ -23,7 +23,7 @@ from impl.services.registry import SERVICES, assemble
 PLACE = NodeConfig("a", ("a", "b", "c"), {}, Timing(), "secret")
 
 
-def asked(service: str, method: str, path: str, host: Any = None, **request: Any) -> httpx.Response:
+def send_request(service: str, method: str, path: str, host: Any = None, **request: Any) -> httpx.Response:
     """Send a request to a service's HTTP application, with at most a fake node behind it."""
     transport = httpx.ASGITransport(assemble(service, PLACE).application(host))
 
@@ -37,7 +37,7 @@ def asked(service: str, method: str, path: str, host: Any = None, **request: Any
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_each_service_has_a_valid_openapi_document(service: str) -> None:
-    document = asked(service, "GET", "/openapi.json").json()
+    document = send_request(service, "GET", "/openapi.json").json()
     validate(document, cls=OpenAPIV31SpecValidator)
     paths = [re.sub(r"\{\w+\}", "{}", path) for path in document["paths"]]
     assert len({*paths}) == len(paths) > 1
@@ -61,9 +61,9 @@ def test_a_body_needs_a_length_and_a_content_type(
     method: str, path: str, headers: dict[str, str], body: bytes | None, status: int
 ) -> None:
     """The error says what is missing, and the OpenAPI document lists its status."""
-    answer = asked("store", method, path, headers=headers, content=endless() if body is None else body)
+    answer = send_request("store", method, path, headers=headers, content=endless() if body is None else body)
     assert (answer.status_code, [*answer.json()]) == (status, ["error"])
-    described = asked("store", "GET", "/openapi.json").json()["paths"]
+    described = send_request("store", "GET", "/openapi.json").json()["paths"]
     assert str(status) in described[path.replace("/a", "/{name}")][method.lower()]["responses"]
 
 
@@ -86,10 +86,13 @@ def test_a_client_that_hangs_up_is_no_server_error() -> None:
 
 
 def test_a_request_without_a_valid_token_gets_a_bearer_challenge() -> None:
-    for given in ("", "secret", "Basic secret", "Bearer secre", "Bearer"):
-        answer = asked("store", "GET", "/v1/status", headers={"Authorization": given})
+    for header in ("", "secret", "Basic secret", "Bearer secre", "Bearer"):
+        answer = send_request("store", "GET", "/v1/status", headers={"Authorization": header})
         assert (answer.status_code, answer.headers["WWW-Authenticate"]) == (401, "Bearer")
-    assert asked("store", "GET", "/v1/kv/", headers={"Authorization": "bearer  secret"}).status_code == 422
+    assert (
+        send_request("store", "GET", "/v1/kv/", headers={"Authorization": "bearer  secret"}).status_code
+        == 422
+    )
 
 
 @pytest.mark.parametrize(
@@ -102,10 +105,10 @@ def test_a_request_without_a_valid_token_gets_a_bearer_challenge() -> None:
     ],
 )
 def test_an_unsupported_method_gets_a_405_with_the_allowed_ones(service: str, path: str) -> None:
-    answer = asked(service, "PATCH", path)
+    answer = send_request(service, "PATCH", path)
     assert answer.status_code == 405
     methods = {method.strip() for method in answer.headers["Allow"].split(",")}
-    described = asked(service, "GET", "/openapi.json").json()["paths"][path.replace("/a", "/{name}")]
+    described = send_request(service, "GET", "/openapi.json").json()["paths"][path.replace("/a", "/{name}")]
     assert methods - {"HEAD"} == {method.upper() for method in described if method != "parameters"}
 
 
@@ -113,7 +116,7 @@ def test_an_unsupported_method_gets_a_405_with_the_allowed_ones(service: str, pa
 @pytest.mark.parametrize("service", ["store", "causal-store", "failover"])
 def test_an_unsupported_condition_header_is_rejected(service: str, header: str) -> None:
     for method in ("PUT", "DELETE"):
-        answer = asked(service, method, "/v1/kv/a", headers={header: "*"}, content=b"")
+        answer = send_request(service, method, "/v1/kv/a", headers={header: "*"}, content=b"")
         assert (answer.status_code, header in answer.json()["error"]) == (422, True)
 
 
@@ -133,14 +136,14 @@ def test_the_number_of_registers_is_limited() -> None:
         has_room=lambda: True,
         metrics=NodeMetrics(),
     )
-    refused = asked("failover", "PUT", "/v1/kv/another", host, content=b"1")
+    refused = send_request("failover", "PUT", "/v1/kv/another", host, content=b"1")
     assert (refused.status_code, "100 registers already" in refused.json()["error"]) == (413, True)
     assert refused.headers["Quorate-Error"] == "limit-reached"
     with pytest.raises(Reached):
-        asked("failover", "PUT", "/v1/kv/99", host, content=b"1")
+        send_request("failover", "PUT", "/v1/kv/99", host, content=b"1")
     del host.node.states["0"]
     with pytest.raises(Reached):
-        asked("failover", "PUT", "/v1/kv/another", host, content=b"1")
+        send_request("failover", "PUT", "/v1/kv/another", host, content=b"1")
 
 
 async def endless() -> AsyncIterator[bytes]:
@@ -151,16 +154,16 @@ async def endless() -> AsyncIterator[bytes]:
 def schemas(data: Any) -> list[Any]:
     """Return the top-level schemas in an OpenAPI document."""
     if isinstance(data, list):
-        return [schema for each in data for schema in schemas(each)]
+        return [schema for item in data for schema in schemas(item)]
     if not isinstance(data, dict):
         return []
     return [
-        schema for name, each in data.items() for schema in ([each] if name == "schema" else schemas(each))
+        schema for name, item in data.items() for schema in ([item] if name == "schema" else schemas(item))
     ]
 
 
 def test_an_unknown_path_has_an_error_code() -> None:
     """The message keeps the prefix that released clients read."""
-    answer = asked("store", "GET", "/v1/nothing")
+    answer = send_request("store", "GET", "/v1/nothing")
     assert (answer.status_code, answer.headers["Quorate-Error"]) == (404, "unknown-path")
     assert answer.json()["error"].startswith("there is nothing at this path")

@@ -134,7 +134,7 @@ def cluster(old: str = "", new: str = "") -> str:
     return CLUSTER.replace(old, new) if old else CLUSTER
 
 
-def declared(folder: Path, text: str) -> Declaration:
+def declare_source(folder: Path, text: str) -> Declaration:
     """Write this text to a file, and return the declaration of its model `Made`."""
     file = folder / "slip.py"
     file.write_text(text, encoding="utf-8")
@@ -144,7 +144,7 @@ def declared(folder: Path, text: str) -> Declaration:
 def mistake(folder: Path, text: str) -> tuple[str, str]:
     """Return the code of the error that `Made` raises, and the source text that it points at."""
     with pytest.raises(SpecError) as raised:
-        declared(folder, text)
+        declare_source(folder, text)
     problem = raised.value.problem
     assert problem.what
     assert problem.why

@@ -75,7 +75,7 @@ every_style = pytest.mark.parametrize("style", styles(), ids=str)
 def assert_verdicts(spec: Spec, model: Any, engine: Any) -> None:
     result = check(model, engine=engine, keep_going=True, deadlock=False, workers=1)
     assert (result.engine, result.states) == (engine, spec.counts)
-    assert [one.name for one in result.violated] == [spec.violated]
+    assert [prop.name for prop in result.violated] == [spec.violated]
     assert result[spec.holds].holds
 
 
@@ -143,7 +143,7 @@ def test_codec(spec: Spec, style: Style, tmp_path: Path) -> None:
         codec.value({"unknown": 1}, kind)
 
 
-def compared(style: Style, folder: Path, text: str, old: str, new: str) -> Difference:
+def compare_files(style: Style, folder: Path, text: str, old: str, new: str) -> Difference:
     assert old in text
     files = style.write(folder, text, "old"), style.write(folder, text.replace(old, new), "new")
     return compare_versions(*two_versions(*map(str, files)), ComparisonRequest(()))
@@ -152,7 +152,7 @@ def compared(style: Style, folder: Path, text: str, old: str, new: str) -> Diffe
 @cases("aliases", "generics")
 def test_diff_finds_no_change_in_a_copy(spec: Spec, style: Style, tmp_path: Path) -> None:
     text = spec.text.replace(f"@always\n    def {spec.violated}", f"@sometimes\n    def {spec.violated}")
-    difference = compared(style, tmp_path, text, "class Made(", "# A comment.\nclass Made(")
+    difference = compare_files(style, tmp_path, text, "class Made(", "# A comment.\nclass Made(")
     assert (difference.exit_code, difference.same_steps, difference.methods) == (0, True, ())
 
 
@@ -161,7 +161,7 @@ def test_diff_sees_a_change_inside_an_alias(style: Style, tmp_path: Path) -> Non
     text = sources.ALIASES.replace("reply: Reply) -> Next", "reply: Sent) -> Next").replace(
         "def first(", "+type Sent = Granted\n-Sent = Granted\n\ndef first("
     )
-    difference = compared(style, tmp_path, text, "Sent = Granted", "Sent = Reply")
+    difference = compare_files(style, tmp_path, text, "Sent = Granted", "Sent = Reply")
     assert difference.exit_code == 1
     assert [one.name for one in difference.properties if one.outcome == "lost"] == ["never_refused"]
 

@@ -77,25 +77,27 @@ class Toggle:
 
 
 def run_register(requests):
-    return Value(next((each.value for each in reversed(requests) if isinstance(each, Put)), False))
+    return Value(next((request.value for request in reversed(requests) if isinstance(request, Put)), False))
 
 
 def run_queue(requests):
     items, reply = [], None
-    for each in requests:
-        if isinstance(each, Put):
-            items, reply = [*items, each.value], True
+    for request in requests:
+        if isinstance(request, Put):
+            items, reply = [*items, request.value], True
         else:
             items, reply = items[1:], bool(items and items[0])
     return Value(reply)
 
 
 def run_toggle(requests):
-    return Value(sum(isinstance(each, Put) for each in requests) % 2 == 1)
+    return Value(sum(isinstance(request, Put) for request in requests) % 2 == 1)
 
 
 def list_subsets(items):
-    return [set(each) for each in chain.from_iterable(combinations(items, n) for n in range(len(items) + 1))]
+    return [
+        set(subset) for subset in chain.from_iterable(combinations(items, n) for n in range(len(items) + 1))
+    ]
 
 
 def is_allowed(model, operations, run):
@@ -103,8 +105,8 @@ def is_allowed(model, operations, run):
     indices = range(len(operations))
     answered = {i for i in indices if operations[i].replies}
     before = [
-        {j for j in each.after if model is Linearizable or operations[j].node == each.node}
-        for each in operations
+        {j for j in operation.after if model is Linearizable or operations[j].node == operation.node}
+        for operation in operations
     ]
 
     def respects(order, pasts):
@@ -142,7 +144,7 @@ def draw_calls(random):
                 node, "request", request, reply, node, called, called + random.random(), outcome
             )
         )
-    return sorted(calls, key=lambda each: each.called)
+    return sorted(calls, key=lambda operation: operation.called)
 
 
 @pytest.mark.parametrize("model", [Linearizable, Sequential, Causal])
@@ -153,16 +155,16 @@ def test_the_monitor_follows_the_definition(model, cls, run):
         calls = draw_calls(random)
         operations = tuple(
             Operation(
-                each.key,
-                each.value,
-                frozenset(n for n, other in enumerate(calls) if other.until < each.called),
-                frozenset([each.result] if each.known else []),
+                call.key,
+                call.value,
+                frozenset(n for n, other in enumerate(calls) if other.until < call.called),
+                frozenset([call.result] if call.known else []),
             )
-            for each in calls
+            for call in calls
         )
         verdicts.add(expected := is_allowed(model, operations, run))
         assert model(cls).holds(operations) == expected, operations
-        if model is not Sequential and any(each.known for each in calls):  # real sessions do not overlap
+        if model is not Sequential and any(call.known for call in calls):  # real sessions do not overlap
             assert check_declared(model(cls), calls, history.Budget().start_meter())[1] == (
                 0 if expected else 1
             )
@@ -268,7 +270,8 @@ def test_a_proof_says_that_it_skips_the_model():
     result = prove(Proved(), deadlock=False, find_lemmas=False)
     assert [prop.name for prop in result.properties] == ["has_nodes", "roles_are_fixed"]
     assert any(
-        each.startswith("a proof skips `linearizable`, `sequential`, `causal`") for each in result.warnings
+        warning.startswith("a proof skips `linearizable`, `sequential`, `causal`")
+        for warning in result.warnings
     )
 
 
@@ -451,7 +454,7 @@ def test_states_are_equal_only_if_all_their_attributes_are(cls):
 
 def test_too_few_ids_for_the_requests_are_a_warning():
     result = check(Tickets(largest_int=1, duplicating=False), engine="python")
-    assert any(each.startswith("clients made only 2 of 3 requests") for each in result.warnings)
+    assert any(warning.startswith("clients made only 2 of 3 requests") for warning in result.warnings)
 
 
 @pytest.mark.parametrize("spec", ["reference-linearizable-store", "reference-timestamp-store"])

@@ -256,7 +256,7 @@ def witnesses(model: Model[Any], action_name: str) -> list[tuple[Any, ...]]:
 
 
 def names(things: Any) -> list[str]:
-    return [thing.name for thing in things]
+    return [value.name for value in things]
 
 
 # -- roles --
@@ -271,7 +271,7 @@ def test_each_role_is_read() -> None:
         ("a_step", "step"),
         ("a_goal", "sometimes"),
     ]
-    assert [(found.name, found.kind, found.doc) for found in DECLARED.lemmas] == [
+    assert [(lemma.name, lemma.kind, lemma.doc) for lemma in DECLARED.lemmas] == [
         ("a_lemma", "lemma", "Something that helps."),
         ("another_lemma", "lemma", ""),
     ]
@@ -290,10 +290,10 @@ def test_a_decorated_method_is_still_the_plain_function() -> None:
 
 def test_constants_have_their_types_values_and_defaults() -> None:
     """A size is an integer of at least 1. A constant may be a member of a sort."""
-    found = {
+    constants = {
         c.name: (c.type, c.value, c.default) for c in declare(Everything(size=3, first=Node(3))).constants
     }
-    assert found == {
+    assert constants == {
         "size": (IntType(1, None), 3, 2),
         "most": (IntType(0, 5), 1, 1),
         "first": (SortType(Node, 3), Node(3), N1),
@@ -323,8 +323,8 @@ def test_setting_a_method_to_none_removes_it() -> None:
 
 def test_a_lemma_that_is_overridden_is_still_one() -> None:
     """The override needs no decorator of its own."""
-    (found,) = declare(Fewer()).lemmas
-    assert (found.kind, found.doc, found.function(MODEL, START)) == ("lemma", "Overridden too.", False)
+    (lemma,) = declare(Fewer()).lemmas
+    assert (lemma.kind, lemma.doc, lemma.function(MODEL, START)) == ("lemma", "Overridden too.", False)
 
 
 def test_a_lemma_may_become_a_property_and_the_other_way_round() -> None:
@@ -390,8 +390,8 @@ def test_an_overridden_domain_is_used() -> None:
 def test_every_witness_is_one_transition() -> None:
     """There are three states, each with 2 + 2 + 2 + 2 + 3 + 2 + number + 2 + 2 + 4 + 4 self-loops."""
     result = check(MODEL)
-    each = 2 + 2 + 2 + 2 + 3 + 2 + 2 + 2 + 4 + 4
-    assert result.states == Counts(distinct=3, generated=3 + 3 * each + (3 + 0 + 1), depth=1)
+    total = 2 + 2 + 2 + 2 + 3 + 2 + 2 + 2 + 4 + 4
+    assert result.states == Counts(distinct=3, generated=3 + 3 * total + (3 + 0 + 1), depth=1)
 
 
 def test_parameters_know_their_domains() -> None:
@@ -660,11 +660,11 @@ def test_a_constant_outside_its_type_is_a_call_error(model: Model[Any], name: st
     assert text.strip().startswith(f"{name}:")
 
 
-@pytest.mark.parametrize("thing", [Everything, 5, None, START])
-def test_declaring_something_other_than_a_model_is_a_call_error(thing: Any) -> None:
+@pytest.mark.parametrize("value", [Everything, 5, None, START])
+def test_declaring_something_other_than_a_model_is_a_call_error(value: Any) -> None:
     """The common mistake is to pass the class instead of an instance."""
     with pytest.raises(CallError) as raised:
-        declare(thing)
+        declare(value)
     assert raised.value.problem.code == "call/not-a-model"
 
 

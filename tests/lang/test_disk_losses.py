@@ -98,10 +98,12 @@ def test_a_loss_needs_a_crash():
 
 
 def test_it_is_an_assumption():
-    (assumption,) = (each for each in assumptions_of(Monotone(crashes=0)) if each.name == "disk_losses")
+    (assumption,) = (
+        candidate for candidate in assumptions_of(Monotone(crashes=0)) if candidate.name == "disk_losses"
+    )
     assert "disk_losses=1, crashes=1" in str(assumption)
 
 
 def test_a_durable_field_beside_an_ordering_is_an_assumption_too():
-    (assumption,) = (each for each in assumptions_of(Monotone()) if each.kind == "durable")
+    (assumption,) = (candidate for candidate in assumptions_of(Monotone()) if candidate.kind == "durable")
     assert assumption.name == "has_value"

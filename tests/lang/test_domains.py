@@ -41,7 +41,7 @@ def _counter(folder: Path, domain: str) -> str:
 def test_a_lambda_that_takes_the_model_first(tmp_path: Path) -> None:
     """The lambda is treated like a method."""
     declared = declare(find(_counter(tmp_path, "lambda self, s: range(s.n, 4)"))())
-    assert [one.name for one in declared.actions] == ["jumps"]
+    assert [action.name for action in declared.actions] == ["jumps"]
 
 
 def test_a_lambda_that_takes_only_the_state_is_refused(tmp_path: Path) -> None:
@@ -59,7 +59,7 @@ def test_both_engines_evaluate_a_lambda_domain(tmp_path: Path, choice: str) -> N
     file = tmp_path / "jumping.py"
     file.write_text(text.replace("DOMAIN", f"lambda self, s: {choice}"))
     model = find(f"{file}:Counter")()
-    found = [check(model, engine=engine, deadlock=False) for engine in ("python", "native")]
-    counts = [result.states.generated for result in found if result.states is not None]
+    results = [check(model, engine=engine, deadlock=False) for engine in ("python", "native")]
+    counts = [result.states.generated for result in results if result.states is not None]
     assert counts[0] == counts[1] > 4
-    assert [result.engine for result in found] == ["python", "native"]
+    assert [result.engine for result in results] == ["python", "native"]

@@ -8,7 +8,7 @@ import pytest
 
 from checker import check
 from checker.api import prove
-from tests.lang.mistake_templates import cluster, declared, mistake
+from tests.lang.mistake_templates import cluster, declare_source, mistake
 
 EXTENDED = '''
 
@@ -46,7 +46,7 @@ class Made(Ponging, Alone, Cluster[Node, More, Ping | Pong, Timer, Ask]):
 '''
 
 
-def extended(old: str = "", new: str = "") -> str:
+def edit_source(old: str = "", new: str = "") -> str:
     """Return the spec's source with one replacement."""
     text = cluster("class Made(", "class Alone(") + EXTENDED
     assert old in text
@@ -54,22 +54,22 @@ def extended(old: str = "", new: str = "") -> str:
 
 
 def test_an_extended_protocol_runs_on_both_engines(tmp_path: Path) -> None:
-    model = declared(tmp_path, extended()).model
+    model = declare_source(tmp_path, edit_source()).model
     results = [
         check(model, engine=engine, deadlock=False, keep_going=True) for engine in ("python", "native")
     ]
-    assert [one["somebody_has_heard"].holds for one in results] == [True, True]
+    assert [result["somebody_has_heard"].holds for result in results] == [True, True]
     assert results[0].states == results[1].states
 
 
 def test_an_extended_protocol_is_proved(tmp_path: Path) -> None:
-    text = extended(
+    text = edit_source(
         "    @sometimes\n    def somebody_has_heard",
         "    @always\n    def timers_are_few(self, w: World[Node, More, Ping | Pong, Timer]) -> bool:\n"
         "        return all(len(w.timers[n]) <= 1 for n in w.nodes)\n\n    @sometimes\n    def somebody_has_heard",
     )
-    found = prove(declared(tmp_path, text).model, properties=["timers_are_few"])
-    assert found["timers_are_few"].holds
+    result = prove(declare_source(tmp_path, text).model, properties=["timers_are_few"])
+    assert result["timers_are_few"].holds
 
 
 PONGS = 'Ping | Pong, Timer, Ask]):\n    """Who'
@@ -95,12 +95,12 @@ def test_an_extension_that_would_lose_data_is_refused(
     tmp_path: Path, old: str, new: str, code: str, at: str
 ) -> None:
     """The error points at the class, field or method that must change."""
-    assert mistake(tmp_path, extended(old, new)) == (code, at)
+    assert mistake(tmp_path, edit_source(old, new)) == (code, at)
 
 
 def test_an_inherited_method_that_makes_the_smaller_record_is_refused(tmp_path: Path) -> None:
     """Its result would lack the new fields."""
-    text = extended(
+    text = edit_source(
         "        return node, ()\n\n    def request", "        return Server(node.on), ()\n\n    def request"
     )
     assert mistake(tmp_path, text) == ("protocol/lost-fields", "Server(node.on)")
@@ -108,7 +108,7 @@ def test_an_inherited_method_that_makes_the_smaller_record_is_refused(tmp_path: 
 
 def test_a_refinement_mapping_may_make_the_smaller_record(tmp_path: Path) -> None:
     """The mapping returns a state of the base model."""
-    text = extended(
+    text = edit_source(
         "    @sometimes\n    def somebody_has_heard",
         "    @refines(Alone)\n"
         "    def as_alone(self, w: World[Node, More, Ping | Pong, Timer]) -> World[Node, Server, Ping, Timer]:\n"
@@ -120,5 +120,5 @@ def test_a_refinement_mapping_may_make_the_smaller_record(tmp_path: Path) -> Non
         "        )\n\n"
         "    @sometimes\n    def somebody_has_heard",
     )
-    model = declared(tmp_path, text).model
+    model = declare_source(tmp_path, text).model
     assert check(model, properties=["as_alone"], engine="python", deadlock=False)["as_alone"].holds

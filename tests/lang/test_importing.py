@@ -12,10 +12,10 @@ from checker.library.import_advice import import_advice
 )
 def test_importing_the_distribution_name_suggests_the_quorate_module(name: str) -> None:
     """The package is already installed, so the advice is not to install it."""
-    told = import_advice(ModuleNotFoundError(f"No module named {name!r}", name=name))
-    assert told.startswith("Write `from quorate import ...`")
+    advice = import_advice(ModuleNotFoundError(f"No module named {name!r}", name=name))
+    assert advice.startswith("Write `from quorate import ...`")
 
 
 def test_another_missing_module_must_be_installed() -> None:
-    told = import_advice(ModuleNotFoundError("No module named 'numpy'", name="numpy"))
-    assert told.startswith("Install `numpy`")
+    advice = import_advice(ModuleNotFoundError("No module named 'numpy'", name="numpy"))
+    assert advice.startswith("Install `numpy`")

@@ -39,8 +39,8 @@ def test_a_domain_captures_the_loop_variable_at_its_definition() -> None:
                 return Place(to)
 
         models.append(Moving())
-    found: list[Any] = [check(model, engine="python").states for model in models]
-    assert [states.distinct for states in found] == [1, 2, 3]
+    counts: list[Any] = [check(model, engine="python").states for model in models]
+    assert [states.distinct for states in counts] == [1, 2, 3]
 
 
 def test_a_model_from_an_earlier_iteration_is_refused() -> None:

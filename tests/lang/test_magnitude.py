@@ -25,7 +25,7 @@ DIGIT = IntType(0, 9)
 
 
 @pytest.mark.parametrize(
-    "kind",
+    "type_",
     [
         BoolType(),
         DIGIT,
@@ -40,15 +40,15 @@ DIGIT = IntType(0, 9)
     ],
     ids=str,
 )
-def test_magnitude_is_the_logarithm_of_the_count(kind: FiniteType) -> None:
+def test_magnitude_is_the_logarithm_of_the_count(type_: FiniteType) -> None:
     """These types are small enough to count exactly."""
-    assert magnitude(kind) == pytest.approx(log10(kind.count()), abs=1e-6)
+    assert magnitude(type_) == pytest.approx(log10(type_.count()), abs=1e-6)
 
 
-@pytest.mark.parametrize("kind", [SeqType(DIGIT, 5), SetType(DIGIT, 3), BagType(DIGIT, 6, 3)], ids=str)
-def test_the_magnitude_of_a_bounded_collection_is_nearly_exact(kind: FiniteType) -> None:
+@pytest.mark.parametrize("type_", [SeqType(DIGIT, 5), SetType(DIGIT, 3), BagType(DIGIT, 6, 3)], ids=str)
+def test_the_magnitude_of_a_bounded_collection_is_nearly_exact(type_: FiniteType) -> None:
     """Shorter collections and those with repeated members hardly affect the estimate."""
-    assert magnitude(kind) == pytest.approx(log10(kind.count()), abs=0.3)
+    assert magnitude(type_) == pytest.approx(log10(type_.count()), abs=0.3)
 
 
 def test_a_type_too_large_to_count_has_a_magnitude() -> None:

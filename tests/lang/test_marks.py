@@ -12,7 +12,7 @@ from checker.lang import action
 from checker.lang.errors import SpecError
 from checker.library.constants import instantiate
 from checker.library.discovery import find
-from tests.lang.mistake_templates import COUNTER, counter, declared, mistake
+from tests.lang.mistake_templates import COUNTER, counter, declare_source, mistake
 
 LOW = "def low(self, s: State) -> bool:\n    return s.x <= 2"
 STATIC = "def low(s: State) -> bool:\n    return s.x <= 2"
@@ -76,8 +76,8 @@ def test_a_mark_works_together_with_a_transparent_wrapper(
 ) -> None:
     """A cache, for example, returns the same results as the function that it wraps."""
     marks = order.format("always", wrapper)
-    made = declared(tmp_path, counter(f"{marks}\n{LOW}"))
-    result = check(made.model, engine=engine, deadlock=False)  # type: ignore[arg-type]
+    declaration = declare_source(tmp_path, counter(f"{marks}\n{LOW}"))
+    result = check(declaration.model, engine=engine, deadlock=False)  # type: ignore[arg-type]
     assert [(prop.name, prop.holds) for prop in result.properties] == [("low", False)]
 
 
@@ -104,7 +104,7 @@ class Made(Up):
 def test_a_decorator_of_the_spec_is_run(tmp_path: Path) -> None:
     """With functools.wraps the mark survives. The decorator's guard is what keeps the counter from reaching 7."""
     text = COUNTER + WRAPPED.format(name="while_small", wraps="@functools.wraps(function)")
-    result = check(declared(tmp_path, text).model, deadlock=False)
+    result = check(declare_source(tmp_path, text).model, deadlock=False)
     assert result["low"].holds
     assert next(a for a in result.actions if a.name == "doubles").taken > 0
 
@@ -127,7 +127,7 @@ def test_a_decorator_that_loses_the_mark_is_refused(tmp_path: Path) -> None:
 )
 def test_a_name_may_be_defined_twice_if_the_first_definition_is_used(tmp_path: Path, body: str) -> None:
     """Examples are overloads, setters, conditional definitions, and a definition that was given another name."""
-    declared(tmp_path, counter(body))
+    declare_source(tmp_path, counter(body))
 
 
 def test_annotations_may_be_strings_or_optional(tmp_path: Path) -> None:
@@ -135,7 +135,7 @@ def test_annotations_may_be_strings_or_optional(tmp_path: Path) -> None:
     text = COUNTER.replace(
         "def falls(self, s: State) -> State | None", 'def falls(self, s: "State") -> Optional["State"]'
     )
-    assert declared(tmp_path, text + "\n@frozen\nclass Made(Up):\n    pass\n").notes == ()
+    assert declare_source(tmp_path, text + "\n@frozen\nclass Made(Up):\n    pass\n").notes == ()
 
 
 GENERIC = """

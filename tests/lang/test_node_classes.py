@@ -122,7 +122,7 @@ def load(tmp_path):
     return load
 
 
-def violated(model, **options):
+def violated_names(model, **options):
     return [prop.name for prop in check(model, deadlock=False, **options).violated]
 
 
@@ -153,7 +153,7 @@ def test_a_request_that_does_nothing_is_refused_and_a_crash_keeps_durable_fields
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_variant_replaces_the_nodes_whichever_base_comes_first(load, engine):
-    more = """
+    extra = """
         class Eager(Peer):
             def tick(self) -> None:
                 self.count = 2
@@ -165,14 +165,14 @@ def test_a_variant_replaces_the_nodes_whichever_base_comes_first(load, engine):
         class First(System[Eager], Peers): ...
     """
     for name, expected in {"Peers": [], "Last": ["counts_are_small"], "First": ["counts_are_small"]}.items():
-        assert violated(load(more=more, name=name)(), engine=engine) == expected
+        assert violated_names(load(more=extra, name=name)(), engine=engine) == expected
 
 
 @pytest.mark.parametrize("options", [{"engine": "python"}, {"engine": "native"}, {"unbounded_network": True}])
 def test_properties_see_the_fields_of_every_role(load, options):
     team = load(more=ROLES, name="Team")
-    assert violated(team(), **options) == ["some_worker_is_idle"]
-    assert violated(team(bosses=0), **options) == []
+    assert violated_names(team(), **options) == ["some_worker_is_idle"]
+    assert violated_names(team(bosses=0), **options) == []
 
 
 def test_a_proof_does_not_assume_that_a_role_is_empty(load):
@@ -191,7 +191,7 @@ def test_a_request_without_bounds_is_sampled_with_a_warning(load):
         ("class Go: ...", "class Go:\n    by: int\n    name: str"),
         ("+= self.stride", "+= request.by * len(request.name)"),
     )
-    assert violated(load(*edits)()) == ["counts_are_small"]
+    assert violated_names(load(*edits)()) == ["counts_are_small"]
     result = check(load(*edits)(largest_int=1), deadlock=False)
     assert not result.violated
     assert sum("has no bounds" in str(warning) for warning in result.warnings) == 2
@@ -288,9 +288,9 @@ def test_a_loop_over_a_stored_set_may_send_but_not_show_its_order(load, engine, 
         ]
         return load(*edits)(nodes=3, lossy=True, crashes=0, fifo=fifo)
 
-    assert violated(model("self.send(n, Pong())"), engine=engine) == []
+    assert violated_names(model("self.send(n, Pong())"), engine=engine) == []
     with pytest.raises(SpecError, match="depends on the order"):
-        violated(model("self.send(n, Ping(len(self.seen))); self.seen.append('x')"), engine=engine)
+        violated_names(model("self.send(n, Ping(len(self.seen))); self.seen.append('x')"), engine=engine)
 
 
 def test_a_search_says_which_lemmas_it_cannot_check(load):
@@ -328,7 +328,7 @@ def test_a_running_node_converts_what_a_check_converts(load):
         ("        pass", "        self.known.add(self.me)"),
     )
     cls = load(*edits, ('self.set_timer("tick")', 'self.set_timer("tick"); self.known = self.peers'))
-    assert violated(cls()) == []
+    assert violated_names(cls()) == []
     for protocol in (cls(), with_copied_states(cls)()):
         node = Node(protocol, N1)
         node.handle([Input("", Timeout("tick"))])
@@ -358,12 +358,12 @@ class Broken(Peers, System[Greedy]): ...
 
 @pytest.mark.parametrize("base", ["Greedy", "Started"])
 def test_a_first_value_follows_the_order_of_the_bases(load, base):
-    more = f"{GREEDY}\nclass Both(Other, {base}): ...\n@frozen\nclass Made(Peers, System[Both]): ..."
-    assert violated(load(more=more, name="Made")()) == ["counts_are_small"]
+    extra = f"{GREEDY}\nclass Both(Other, {base}): ...\n@frozen\nclass Made(Peers, System[Both]): ..."
+    assert violated_names(load(more=extra, name="Made")()) == ["counts_are_small"]
 
 
 @pytest.mark.parametrize(
-    ("more", "message"),
+    ("extra", "message"),
     [
         ("@frozen\nclass Made(WithHistory, Broken): ...", "does not run its `Greedy`"),
         (
@@ -377,9 +377,9 @@ def test_a_first_value_follows_the_order_of_the_bases(load, base):
         ),
     ],
 )
-def test_what_would_silently_be_ignored_is_refused(load, more, message):
+def test_what_would_silently_be_ignored_is_refused(load, extra, message):
     with pytest.raises(SpecError) as raised:
-        violated(load(more=GREEDY + more, name="Made")())
+        violated_names(load(more=GREEDY + extra, name="Made")())
     assert message in str(raised.value)
 
 
@@ -394,7 +394,7 @@ def test_lists_in_messages_and_first_values_compile(load):
         ),
     ]
     for engine in ("python", "native"):
-        assert violated(load(*edits)(), engine=engine) == ["counts_are_small"]
+        assert violated_names(load(*edits)(), engine=engine) == ["counts_are_small"]
 
 
 NESTED = """
@@ -429,7 +429,7 @@ class Nested(Cluster[Name, Lists, None, Go, Go]):
 
 def test_a_handler_that_calls_another_passes_its_own_objects(load):
     model = load(more=NESTED, name="Nested")()
-    assert violated(model) == ["never_linked"]
+    assert violated_names(model) == ["never_linked"]
     running = with_copied_states(type(model))()
     assert running.request(N1, running.boot(N1), None)[0].linked
     with suppress(SpecError):  # the compiler may refuse the aliasing

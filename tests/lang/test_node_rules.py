@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from checker import check
-from tests.lang.mistake_templates import cluster, declared, mistake
+from tests.lang.mistake_templates import cluster, declare_source, mistake
 
 BASES = "Cluster[Node, Server, Ping, Timer, Ask]"
 
@@ -60,4 +60,4 @@ def test_a_mistake_in_a_protocol_is_located(tmp_path: Path, old: str, new: str, 
 def test_valid_protocols_are_accepted(tmp_path: Path, old: str, new: str) -> None:
     """These have consistent marks, extra parameters, a handler without self, or a method meant to be overridden."""
     text = cluster(old, new).replace("    @always\n    def may_fire", "    def may_fire")
-    assert check(declared(tmp_path, text).model, deadlock=False)["off"].holds is False
+    assert check(declare_source(tmp_path, text).model, deadlock=False)["off"].holds is False

@@ -46,8 +46,8 @@ def test_each_class_is_analysed_once() -> None:
         seen.append(type(declaration.model).__name__)
         return seen[-1]
 
-    found = [look(declare(model)) for model in (Electing(), Electing(nodes=2), ElectingAgain(), Electing())]
-    assert found == ["Electing", "Electing", "ElectingAgain", "Electing"]
+    results = [look(declare(model)) for model in (Electing(), Electing(nodes=2), ElectingAgain(), Electing())]
+    assert results == ["Electing", "Electing", "ElectingAgain", "Electing"]
     assert seen == ["Electing", "ElectingAgain"]
 
 

@@ -73,7 +73,7 @@ def run(model: Model[Any], **options: Any) -> Any:
     return check(model, **{"engine": "python", "deadlock": False, **options})
 
 
-def violated(result: Any) -> list[str]:
+def violated_names(result: Any) -> list[str]:
     return [prop.name for prop in result.violated]
 
 
@@ -101,7 +101,7 @@ def short_probe(monkeypatch: pytest.MonkeyPatch) -> None:
     [("outbox.py", [], ["charged_once"]), ("outbox.py", ["crashes=0"], []), ("lease.py", [], ["in_order"])],
 )
 def test_a_draft_gets_its_verdict(file: str, constants: list[str], names: list[str]) -> None:
-    assert violated(run(instantiate(find(str(DRAFTS / file)), constants), engine="auto")) == names
+    assert violated_names(run(instantiate(find(str(DRAFTS / file)), constants), engine="auto")) == names
 
 
 @pytest.mark.parametrize(
@@ -293,7 +293,7 @@ class Live(TwoPhase):
 
 def test_formulas_and_mappings_see_python_values() -> None:
     result = run(Live(), keep_going=True)
-    assert set(violated(result)) == {"reaches", "wrongly"}
+    assert set(violated_names(result)) == {"reaches", "wrongly"}
     assert {prop.name for prop in result.properties if prop.holds} == {
         "consistent",
         "decides",
@@ -387,15 +387,15 @@ class Overflowing(Counting):
 
 
 def test_a_constant_raises_the_cap() -> None:
-    assert violated(run(Overflowing(300))) == ["stays_low"]
+    assert violated_names(run(Overflowing(300))) == ["stays_low"]
 
 
 def test_a_simulation_restarts() -> None:
-    assert violated(simulate(Overflowing(90), behaviours=1, deadlock=False)) == ["stays_low"]
+    assert violated_names(simulate(Overflowing(90), behaviours=1, deadlock=False)) == ["stays_low"]
 
 
 def test_a_proof_does_not_stop_at_a_guess() -> None:
-    assert violated(prove(Overflowing(70), deadlock=False)) == ["stays_low"]
+    assert violated_names(prove(Overflowing(70), deadlock=False)) == ["stays_low"]
 
 
 @dataclass(frozen=True)
@@ -475,7 +475,7 @@ def test_a_probe_reads_the_class_once(forget_guesses: Any, monkeypatch: pytest.M
     guard._make_guard.cache_clear()
     for module, name in ((reader, "marked_methods"), (guard, "lowering_of")):
         original = getattr(module, name)
-        monkeypatch.setattr(module, name, lambda *given, call=original: calls.append(call) or call(*given))
+        monkeypatch.setattr(module, name, lambda *args, call=original: calls.append(call) or call(*args))
     declare(Everything())
     assert len(calls) == 2
 
@@ -619,8 +619,8 @@ def test_a_misuse_is_refused_at_its_line(mark: Any, function: Any, code: str, li
 
         faulty = mark(copy_function(function))
 
-    found, text = refusal(Faulty())
-    assert (found, text[: len(line)]) == (code, line)
+    problem, text = refusal(Faulty())
+    assert (problem, text[: len(line)]) == (code, line)
 
 
 @pytest.mark.parametrize(
@@ -650,8 +650,8 @@ def test_a_frozen_spec_cannot_choose_or_wait() -> None:
     with pytest.raises(SpecError) as raised:
         run(Impatient())
     lines = Path(__file__).read_text().splitlines()
-    found = [(p.code, lines[p.at.line - 1][p.at.column - 1 : p.at.end - 1]) for p in raised.value.problems]
-    assert found == [("model/no-process", name) for name in ("step", "until", "choose")]
+    problems = [(p.code, lines[p.at.line - 1][p.at.column - 1 : p.at.end - 1]) for p in raised.value.problems]
+    assert problems == [("model/no-process", name) for name in ("step", "until", "choose")]
 
 
 def test_a_frozen_spec_cannot_choose_indirectly() -> None:

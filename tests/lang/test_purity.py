@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from tests.lang.mistake_templates import COUNTER, cluster, counter, declared, mistake
+from tests.lang.mistake_templates import COUNTER, cluster, counter, declare_source, mistake
 
 HELPER = "\ndef helper() -> int:\n    return int(time.time())\n"
 
 
 @pytest.mark.parametrize(
-    "asked",
+    "expression",
     [
         "time.time",
         "time.monotonic",
@@ -25,11 +25,11 @@ HELPER = "\ndef helper() -> int:\n    return int(time.time())\n"
         "hash",
     ],
 )
-def test_an_external_input_is_refused(tmp_path: Path, asked: str) -> None:
+def test_an_external_input_is_refused(tmp_path: Path, expression: str) -> None:
     """The message points at the expression."""
-    call = f"{asked}.get('HOME')" if asked == "os.environ" else f"{asked}('x')"
+    call = f"{expression}.get('HOME')" if expression == "os.environ" else f"{expression}('x')"
     action = f"@action\ndef asks(self, s: State) -> State | None:\n    return State(3) if {call} else None"
-    assert mistake(tmp_path, counter(action)) == ("action/nondeterministic", asked)
+    assert mistake(tmp_path, counter(action)) == ("action/nondeterministic", expression)
 
 
 @pytest.mark.parametrize(
@@ -58,10 +58,10 @@ def test_code_that_a_method_calls_is_checked(tmp_path: Path, body: str, code: st
 
 def test_module_functions_and_handlers_are_checked(tmp_path: Path) -> None:
     """Handlers count because the environment calls them."""
-    made = (
+    source = (
         "\n@frozen\nclass Made(Up):\n    def may_fall(self, s: State) -> bool:\n        return helper() > 0\n"
     )
-    assert mistake(tmp_path, COUNTER + HELPER + made) == ("action/nondeterministic", "time.time")
+    assert mistake(tmp_path, COUNTER + HELPER + source) == ("action/nondeterministic", "time.time")
     text = cluster("return evolve(node, on=True), ()", "return evolve(node, on=time.time() > 0), ()")
     assert mistake(tmp_path, text.replace("from enum", "import time\nfrom enum", 1))[1] == "time.time"
 
@@ -77,10 +77,10 @@ def test_module_functions_and_handlers_are_checked(tmp_path: Path) -> None:
 )
 def test_harmless_uses_are_accepted(tmp_path: Path, body: str) -> None:
     """These are debugging and drawing helpers, seeded generators, and locals that shadow built-in functions."""
-    declared(tmp_path, counter(body))
+    declare_source(tmp_path, counter(body))
 
 
 def test_a_field_is_not_confused_with_a_function_of_the_same_name(tmp_path: Path) -> None:
     """`s.x` is unrelated to a module-level function `x`."""
     reads = "@always\ndef low(self, s: State) -> bool:\n    time.sleep(0)\n    return s.x not in BAD"
-    declared(tmp_path, counter(reads) + "\n\nBAD = [-1]\n\ndef x() -> float:\n    return time.time()\n")
+    declare_source(tmp_path, counter(reads) + "\n\nBAD = [-1]\n\ndef x() -> float:\n    return time.time()\n")

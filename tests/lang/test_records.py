@@ -9,7 +9,7 @@ import pytest
 
 from checker import check
 from checker.lang import evolve, frozen
-from tests.lang.mistake_templates import COUNTER, cluster, counter, declared, mistake
+from tests.lang.mistake_templates import COUNTER, cluster, counter, declare_source, mistake
 
 
 @frozen
@@ -52,15 +52,15 @@ def test_an_inherited_field_can_get_a_default_without_an_annotation() -> None:
 def test_a_variant_can_override_a_constant(tmp_path: Path, line: str, engine: str) -> None:
     """The counter then exceeds what the property allows."""
     low = "\n@always\ndef low(self, s: State) -> bool:\n    return s.x <= 3"
-    made = declared(tmp_path, counter(line + low))
-    assert {one.name: one.value for one in made.constants}["top"] == 5
-    assert check(made.model, engine=engine)["low"].holds is False  # type: ignore[arg-type]
+    declaration = declare_source(tmp_path, counter(line + low))
+    assert {constant.name: constant.value for constant in declaration.constants}["top"] == 5
+    assert check(declaration.model, engine=engine)["low"].holds is False  # type: ignore[arg-type]
 
 
 def test_a_cluster_can_override_a_constant_of_the_environment(tmp_path: Path) -> None:
-    made = declared(tmp_path, cluster("    @always\n", "    requests = 0\n\n    @always\n"))
-    assert {one.name: one.value for one in made.constants}["requests"] == 0
-    assert check(made.model, deadlock=False)["off"].holds
+    declaration = declare_source(tmp_path, cluster("    @always\n", "    requests = 0\n\n    @always\n"))
+    assert {constant.name: constant.value for constant in declaration.constants}["requests"] == 0
+    assert check(declaration.model, deadlock=False)["off"].holds
 
 
 @pytest.mark.parametrize(
@@ -89,4 +89,4 @@ def test_a_value_that_would_be_ignored_is_refused(tmp_path: Path, text: str, cod
 def test_a_variant_without_constants_needs_no_decorator(tmp_path: Path) -> None:
     """This variant overrides only a method."""
     text = f"{COUNTER}\nclass Made(Up):\n    def may_fall(self, s: State) -> bool:\n        return False\n"
-    assert declared(tmp_path, text).notes == ()
+    assert declare_source(tmp_path, text).notes == ()

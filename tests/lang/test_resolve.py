@@ -193,15 +193,15 @@ HERE = Location("here.py", 7, 3, 9)
 NODES = SortType(Node, 3)
 
 
-def box(cls: type[Any], content: FiniteType, *more: tuple[str, FiniteType]) -> RecordType:
+def box(cls: type[Any], content: FiniteType, *args: tuple[str, FiniteType]) -> RecordType:
     spare = UnionType((content, NoneType()))
     return RecordType(
-        cls, (("content", content), ("spare", spare), ("many", SeqType(content, 2, "room")), *more)
+        cls, (("content", content), ("spare", spare), ("many", SeqType(content, 2, "room")), *args)
     )
 
 
 @pytest.mark.parametrize(
-    ("hint", "kind"),
+    ("hint", "type_"),
     [
         (bool, BoolType()),
         (None, NoneType()),
@@ -245,13 +245,13 @@ def box(cls: type[Any], content: FiniteType, *more: tuple[str, FiniteType]) -> R
         (Closed, box(Closed, NODES, ("label", BoolType()), ("more", MapType(NODES, BoolType())))),
     ],
 )  # fmt: skip
-def test_every_form_of_annotation(hint: Any, kind: FiniteType) -> None:
+def test_every_form_of_annotation(hint: Any, type_: FiniteType) -> None:
     """Strings are evaluated, bounds computed, type parameters filled in, unions flattened."""
-    assert resolve(hint) == kind
+    assert resolve(hint) == type_
 
 
 @pytest.mark.parametrize(
-    ("hint", "kind"),
+    ("hint", "type_"),
     [
         (int, IntType(None, None)),
         (tuple[int, ...], SeqType(IntType(None, None), None)),
@@ -259,9 +259,9 @@ def test_every_form_of_annotation(hint: Any, kind: FiniteType) -> None:
         (frozenset[int], SetType(IntType(None, None))),
     ],
 )
-def test_a_parameter_over_a_collection_needs_no_bounds(hint: Any, kind: FiniteType) -> None:
+def test_a_parameter_over_a_collection_needs_no_bounds(hint: Any, type_: FiniteType) -> None:
     """The collection is already bounded."""
-    assert resolve(hint, bounded=False) == kind
+    assert resolve(hint, bounded=False) == type_
 
 
 def test_a_bound_remembers_how_it_was_written() -> None:
@@ -327,7 +327,7 @@ def test_messages_do_not_name_the_enums_behind_strings_and_missing_keys() -> Non
     assert str(EnumType(Absent)) == "no entry"
 
 
-def place_of(pattern: str) -> tuple[int, str]:
+def find_line(pattern: str) -> tuple[int, str]:
     """Return the number and text of the first line of this file that matches a pattern."""
     for number, line in enumerate(Path(__file__).read_text().splitlines(), 1):
         if re.search(pattern, line):
@@ -353,7 +353,7 @@ def test_a_mistake_in_a_record_is_shown_in_the_record(hint: Any, code: str, line
     with pytest.raises(SpecError) as raised:
         resolve(hint)
     problem = raised.value.problem
-    number, text = place_of(line)
+    number, text = find_line(line)
     assert problem.code == code
     assert problem.at is not None
     assert (problem.at.file, problem.at.line) == (__file__, number)

@@ -20,17 +20,17 @@ steps = st.lists(
 )
 
 
-def after(log: tuple[int, ...], kind: str, place: int, items: tuple[int, ...]) -> tuple[int, ...]:
+def after(log: tuple[int, ...], operation: str, index: int, items: tuple[int, ...]) -> tuple[int, ...]:
     """Apply a log operation: append, truncate or overwrite."""
-    match kind:
+    match operation:
         case "append":
             return log + items
         case "cut":
-            return log[:place]
+            return log[:index]
         case "tail":
-            return log[place:]
+            return log[index:]
         case _:
-            return log[:place] + items
+            return log[:index] + items
 
 
 @given(steps)

@@ -52,14 +52,14 @@ def module(tmp_path: Path) -> Iterator[ModuleType]:
     spec = importlib.util.spec_from_file_location("odd_module", file)
     assert spec is not None
     assert spec.loader is not None
-    made = importlib.util.module_from_spec(spec)
-    sys.modules["odd_module"] = made
-    spec.loader.exec_module(made)
-    yield made
+    module = importlib.util.module_from_spec(spec)
+    sys.modules["odd_module"] = module
+    spec.loader.exec_module(module)
+    yield module
     del sys.modules["odd_module"]
 
 
-def pointed_at(at: Any) -> str:
+def text_at(at: Any) -> str:
     """Return the text that a location covers."""
     line = Path(at.file).read_text(encoding="utf-8").splitlines()[at.line - 1]
     return line[at.column - 1 : at.end - 1]
@@ -68,19 +68,19 @@ def pointed_at(at: Any) -> str:
 def test_classes_fields_and_functions_are_found(module: ModuleType) -> None:
     """Columns count characters, not bytes."""
     cls: Any = vars(module)["Größe"]
-    assert pointed_at(source.at_class(cls)) == "Größe"
-    assert pointed_at(source.at_field(cls, "wert")) == "wert: bool"
-    assert pointed_at(source.at_field(cls, "andere")) == "andere: bool = True"
+    assert text_at(source.at_class(cls)) == "Größe"
+    assert text_at(source.at_field(cls, "wert")) == "wert: bool"
+    assert text_at(source.at_field(cls, "andere")) == "andere: bool = True"
     function = vars(cls)["größer"]
-    assert pointed_at(source.at_function(function)) == "größer"
-    assert pointed_at(source.at_parameter(function, "näher")) == "näher: int"
-    assert pointed_at(source.at_parameter(function, "fern")) == "fern: int"
-    assert pointed_at(source.at_returns(function)) == "bool"
+    assert text_at(source.at_function(function)) == "größer"
+    assert text_at(source.at_parameter(function, "näher")) == "näher: int"
+    assert text_at(source.at_parameter(function, "fern")) == "fern: int"
+    assert text_at(source.at_returns(function)) == "bool"
 
 
 def test_a_nested_class_is_found(module: ModuleType) -> None:
-    assert pointed_at(source.at_class(module.Outer.Inner)) == "Inner"
-    assert pointed_at(source.at_field(module.Outer.Inner, "field")) == "field: int = 3"
+    assert text_at(source.at_class(module.Outer.Inner)) == "Inner"
+    assert text_at(source.at_field(module.Outer.Inner, "field")) == "field: int = 3"
 
 
 @pytest.mark.parametrize(("n", "text"), [(5, "[1, 2][n]"), (0, "len(")])
@@ -88,7 +88,7 @@ def test_an_exception_is_located_at_its_expression(module: ModuleType, n: int, t
     """The location is the innermost frame in the file. For a multi-line expression it is the first line."""
     with pytest.raises((IndexError, TypeError)) as raised:
         module.raises(n)
-    assert pointed_at(source.at_raise(raised.value, lambda file: file == module.__file__)) == text
+    assert text_at(source.at_raise(raised.value, lambda file: file == module.__file__)) == text
 
 
 def test_an_object_without_source_has_no_location() -> None:
@@ -110,8 +110,8 @@ def test_the_last_line_is_that_of_the_return_taken() -> None:
             return "many"
         return "few"
 
-    assert '"many"' in pointed_at(source.at_last_line(function, 5))
-    assert '"few"' in pointed_at(source.at_last_line(function, 0))
+    assert '"many"' in text_at(source.at_last_line(function, 5))
+    assert '"few"' in text_at(source.at_last_line(function, 0))
 
 
 def test_cached_nodes_follow_a_change_of_the_source() -> None:

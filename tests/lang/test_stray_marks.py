@@ -8,7 +8,7 @@ import pytest
 
 from checker.api import check
 from checker.lang.errors import SpecError
-from tests.lang.mistake_templates import COUNTER, cluster, counter, declared, mistake
+from tests.lang.mistake_templates import COUNTER, cluster, counter, declare_source, mistake
 
 STRAY = "model/stray-mark"
 MADE = "\n@frozen\nclass Made(Up):\n    pass\n"
@@ -18,7 +18,8 @@ MARKS = ["always", "sometimes", "action", "initial", "lemma", "final", "boundary
 
 def method(*decorators: str) -> str:
     return (
-        "".join(f"    @{one}\n" for one in decorators) + "    def low(self) -> bool:\n        return False\n"
+        "".join(f"    @{decorator}\n" for decorator in decorators)
+        + "    def low(self) -> bool:\n        return False\n"
     )
 
 
@@ -85,12 +86,12 @@ def test_a_mark_beside_the_model(tmp_path: Path, text: str, at: str) -> None:
 
 def test_an_unused_mixin_gets_a_note(tmp_path: Path) -> None:
     """It is no error, because a model in another file may use it."""
-    model = declared(tmp_path, COUNTER + "class Invariants:\n" + method("always") + MADE).model
+    model = declare_source(tmp_path, COUNTER + "class Invariants:\n" + method("always") + MADE).model
     assert any("ignores its marked methods (low)" in note for note in check(model, engine="python").notes)
 
 
 def test_an_unused_named_formula_gets_a_note(tmp_path: Path) -> None:
-    model = declared(tmp_path, COUNTER + "stays = always(lambda s: s.x <= 2)\n" + MADE).model
+    model = declare_source(tmp_path, COUNTER + "stays = always(lambda s: s.x <= 2)\n" + MADE).model
     assert any("`stays` is a formula that" in note for note in check(model, engine="python").notes)
 
 
@@ -106,9 +107,9 @@ def test_a_formula_that_only_another_file_uses_is_checked(
 ) -> None:
     base = "from checker.lang import *\n@always\ndef stays(s) -> bool:\n    return s.x <= 2\nclass Mixin:\n    pass\n"
     (tmp_path / f"{module}.py").write_text(base)
-    made = f"@frozen\nclass Made(Mixin, Up):\n    @temporal\n    def low(self) -> Formula[State]:\n        return {formula}"
-    text = f"{imports}\nfrom {module} import Mixin\n{COUNTER}{made}"
-    assert not check(declared(tmp_path, text).model, engine="python")["low"].holds
+    source = f"@frozen\nclass Made(Mixin, Up):\n    @temporal\n    def low(self) -> Formula[State]:\n        return {formula}"
+    text = f"{imports}\nfrom {module} import Mixin\n{COUNTER}{source}"
+    assert not check(declare_source(tmp_path, text).model, engine="python")["low"].holds
 
 
 @pytest.mark.parametrize("mark", ["always", "sometimes"])
@@ -124,7 +125,7 @@ def test_a_mark_in_the_base_of_a_nested_record_of_another_file(tmp_path: Path) -
         FIELD, FIELD + "    part: stray_records.Part | None = None\n"
     )
     with pytest.raises(SpecError) as raised:
-        declared(tmp_path, text + MADE)
+        declare_source(tmp_path, text + MADE)
     problem = raised.value.problem
     assert (problem.code, problem.at and Path(problem.at.file).name) == (STRAY, "stray_records.py")
     assert "Move `low` into `Made`" in problem.instead
@@ -153,5 +154,5 @@ LOW = "def low(self, s: State) -> bool:\n{0}    return s.x <= 2\n"
     ids=["mixin", "attached function", "formula", "mixin of another model", "generated model"],
 )
 def test_a_mark_that_a_model_picks_up_is_checked(tmp_path: Path, rest: str) -> None:
-    result = check(declared(tmp_path, COUNTER + rest).model, engine="python", lemmas=True)
+    result = check(declare_source(tmp_path, COUNTER + rest).model, engine="python", lemmas=True)
     assert not result["low"].holds

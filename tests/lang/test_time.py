@@ -105,8 +105,8 @@ def run_in_absolute_time(model):
             rest = in_flight[:index] + in_flight[index + 1 :]
             for after in {rest, in_flight if model.duplicating else rest}:
                 yield now, sent, next_beat, after, min(heard + 1, BEATS), now + model.patience
-        latest = [each + model.drift for each in (next_beat, deadline) if each is not None]
-        latest += [each + limit for each in in_flight if limit is not None]
+        latest = [moment + model.drift for moment in (next_beat, deadline) if moment is not None]
+        latest += [message + limit for message in in_flight if limit is not None]
         if now < min([horizon, *latest]):
             yield now + 1, sent, next_beat, in_flight, heard, deadline
 

@@ -51,9 +51,9 @@ def test_a_composite_type_lists_its_parts_in_order() -> None:
 
 def test_a_shared_type_is_visited_once() -> None:
     """A type that doubles at each level has as many parts as levels, not as paths."""
-    kind: TupleType = TupleType((NODE, NODE))
+    type_: TupleType = TupleType((NODE, NODE))
     for _ in range(60):
-        kind = TupleType((kind, kind))
-    assert len(list(all_parts(kind))) == 62
+        type_ = TupleType((type_, type_))
+    assert len(list(all_parts(type_))) == 62
     outer = MapType(NODE, SetType(SMALL))
     assert list(all_parts(outer, BOOL)) == [outer, NODE, SetType(SMALL), SMALL, BOOL]

@@ -99,7 +99,7 @@ def test_members_come_in_the_same_order_every_time(kind: FiniteType) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "count"),
+    ("type_", "count"),
     [
         (BagType(SortType(Node, 1000), 4, None), 42_084_793_751),
         (BagType(SortType(Node, 1000), 4, 2), 42_083_792_751),
@@ -109,21 +109,21 @@ def test_members_come_in_the_same_order_every_time(kind: FiniteType) -> None:
         (MapType(SortType(Node, 64), BoolType()), 2**64),
     ],
 )
-def test_counting_does_not_enumerate(kind: FiniteType, count: int) -> None:
+def test_counting_does_not_enumerate(type_: FiniteType, count: int) -> None:
     """Large types are counted by arithmetic."""
-    assert kind.count() == count
+    assert type_.count() == count
 
 
 @pytest.mark.parametrize(
-    "kind", [IntType(None, 3), IntType(0, None), SeqType(BoolType(), None), BagType(BoolType(), None, None)]
+    "type_", [IntType(None, 3), IntType(0, None), SeqType(BoolType(), None), BagType(BoolType(), None, None)]
 )
-def test_a_type_without_bounds_has_no_count(kind: FiniteType) -> None:
+def test_a_type_without_bounds_has_no_count(type_: FiniteType) -> None:
     with pytest.raises(OverflowError, match="unbounded"):
-        kind.count()
+        type_.count()
 
 
 @pytest.mark.parametrize(
-    ("kind", "value", "path", "culprit"),
+    ("type_", "value", "path", "culprit"),
     [
         (BoolType(), 1, "", 1),
         (BoolType(), None, "", None),
@@ -154,9 +154,9 @@ def test_a_type_without_bounds_has_no_count(kind: FiniteType) -> None:
         (BagType(ENTRY, 2, None), Bag([Entry(None, Node(1))]), "{}.term", None),
     ],
 )
-def test_the_fault_of_a_wrong_value(kind: FiniteType, value: Any, path: str, culprit: Any) -> None:
+def test_the_fault_of_a_wrong_value(type_: FiniteType, value: Any, path: str, culprit: Any) -> None:
     """A value of the wrong type is not reported as an exceeded bound. The path leads to the offending part."""
-    fault = kind.fault(value)
+    fault = type_.fault(value)
     assert fault is not None
     assert (fault.path, fault.bound) == (path, None)
     assert fault.value == culprit
@@ -164,7 +164,7 @@ def test_the_fault_of_a_wrong_value(kind: FiniteType, value: Any, path: str, cul
 
 
 @pytest.mark.parametrize(
-    ("kind", "value", "path", "bound"),
+    ("type_", "value", "path", "bound"),
     [
         (DIGIT, 4, "", "0..3"),
         (IntType(0, 3, "0 .. max_ballot"), -1, "", "0..3 (0 .. max_ballot)"),
@@ -181,9 +181,9 @@ def test_the_fault_of_a_wrong_value(kind: FiniteType, value: Any, path: str, cul
         (BagType(DIGIT, None, 2), Bag([1, 1, 1]), "[1]", "copies <= 2"),
     ],
 )
-def test_the_fault_of_a_value_beyond_a_bound(kind: FiniteType, value: Any, path: str, bound: str) -> None:
+def test_the_fault_of_a_value_beyond_a_bound(type_: FiniteType, value: Any, path: str, bound: str) -> None:
     """The value has the right shape, so the fault names the bound that it exceeds."""
-    fault = kind.fault(value)
+    fault = type_.fault(value)
     assert fault is not None
     assert (fault.path, fault.bound) == (path, bound)
 
@@ -205,7 +205,7 @@ def test_a_map_that_lacks_keys_names_them() -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "text"),
+    ("type_", "text"),
     [
         (BoolType(), "bool"),
         (IntType(0, 3, "0 .. n"), "0..3 (0 .. n)"),
@@ -220,9 +220,9 @@ def test_a_map_that_lacks_keys_names_them() -> None:
         (BagType(NODES, None, 2), "bag of Node"),
     ],
 )
-def test_types_have_readable_names(kind: FiniteType, text: str) -> None:
+def test_types_have_readable_names(type_: FiniteType, text: str) -> None:
     """Error messages use these names."""
-    assert str(kind) == text
+    assert str(type_) == text
 
 
 def test_a_union_knows_which_option_a_value_belongs_to() -> None:

@@ -15,11 +15,11 @@ def test_every_wrong_line_is_refused_and_no_other() -> None:
     """Misspelt fields, wrong types and non-boolean predicates all show up as errors in an editor."""
     lines = WRONG.read_text().splitlines()
     marked = {number for number, line in enumerate(lines, 1) if line.endswith("# error")}
-    output, trouble, _ = api.run(
+    output, errors, _ = api.run(
         ["--strict", "--config-file", str(ROOT / "pyproject.toml"), "--no-incremental", str(WRONG)]
     )
     refused = {int(n) for n in re.findall(r"wrong_spec\.py:(\d+): error", output)}
-    assert trouble == ""
+    assert errors == ""
     assert {"refused but right": refused - marked, "wrong but accepted": marked - refused} == {
         "refused but right": set(),
         "wrong but accepted": set(),

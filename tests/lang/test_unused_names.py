@@ -9,7 +9,7 @@ import pytest
 from checker.engine.declare import declare
 from checker.lang import frozen
 from specs.transactions.two_phase_commit import State, TwoPhaseCommit
-from tests.lang.mistake_templates import COUNTER, cluster, counter, declared
+from tests.lang.mistake_templates import COUNTER, cluster, counter, declare_source
 
 ACTION = "looks like an action, and nothing calls it: is @action missing?"
 PROPERTY = "looks like a property, and nothing calls it: is @always missing?"
@@ -52,7 +52,7 @@ PROPERTY = "looks like a property, and nothing calls it: is @always missing?"
 )
 def test_an_unused_name_gets_a_note(tmp_path: Path, body: str, note: str) -> None:
     """The note suggests what was probably meant."""
-    assert declared(tmp_path, counter(body)).notes == (note,)
+    assert declare_source(tmp_path, counter(body)).notes == (note,)
 
 
 @pytest.mark.parametrize(
@@ -70,7 +70,7 @@ def test_an_unused_name_gets_a_note(tmp_path: Path, body: str, note: str) -> Non
 )
 def test_a_used_name_gets_no_note(tmp_path: Path, body: str) -> None:
     """This covers overrides, helpers, domains, predicates in formulas, and names that a variant removes."""
-    assert declared(tmp_path, counter(body)).notes == ()
+    assert declare_source(tmp_path, counter(body)).notes == ()
 
 
 BESIDE = """
@@ -90,7 +90,7 @@ class Made(Up):
 
 def test_an_unused_function_outside_the_model_gets_a_note(tmp_path: Path) -> None:
     """A predicate that nothing calls was probably meant to be a property."""
-    assert declared(tmp_path, COUNTER + BESIDE).notes == (
+    assert declare_source(tmp_path, COUNTER + BESIDE).notes == (
         "`is_high` looks like a property outside of any class, and nothing calls it: move it into the model",
     )
 
@@ -126,7 +126,7 @@ class Made(Model[Holding]):
 
 def test_nested_value_classes_are_inspected(tmp_path: Path) -> None:
     """Enum aliases and attributes without an annotation both get a note."""
-    assert declared(tmp_path, COUNTER + VALUES).notes == (
+    assert declare_source(tmp_path, COUNTER + VALUES).notes == (
         "`owner` of `Holder` has no type, so it is not a field and is always None: write owner: ... = None, or "
         "owner: ClassVar[...] if that is meant",
         "`Phase.DRAINING` and `Phase.BUSY` are aliases, because both have the value 1: give each a value of its own",
@@ -136,9 +136,9 @@ def test_nested_value_classes_are_inspected(tmp_path: Path) -> None:
 def test_a_shadowed_model_gets_a_note(tmp_path: Path) -> None:
     """This happens if a class is copied and the copy is not renamed."""
     made = "\n@frozen\nclass Made(Up):\n    pass\n"
-    (note,) = declared(tmp_path, COUNTER + made + made).notes
+    (note,) = declare_source(tmp_path, COUNTER + made + made).notes
     assert note.startswith("`Made` is defined in line ")
-    assert declared(tmp_path, COUNTER + made + made.replace("(Up)", "(Made)")).notes == ()
+    assert declare_source(tmp_path, COUNTER + made + made.replace("(Up)", "(Made)")).notes == ()
 
 
 def test_a_base_class_in_another_file_is_inspected(tmp_path: Path) -> None:
@@ -148,9 +148,9 @@ def test_a_base_class_in_another_file_is_inspected(tmp_path: Path) -> None:
     text = (
         "from checker.lang import *\nfrom quorate_test_base import *\n\n@frozen\nclass Made(Up):\n    pass\n"
     )
-    assert declared(tmp_path, text).notes == (f"`low` {PROPERTY}",)
+    assert declare_source(tmp_path, text).notes == (f"`low` {PROPERTY}",)
     (tmp_path / "another.py").write_text("def asks(model, s):\n    return model.low(s)\n")
-    assert declared(tmp_path, text + "\n").notes == ()
+    assert declare_source(tmp_path, text + "\n").notes == ()
 
 
 @pytest.mark.parametrize(
@@ -172,14 +172,14 @@ def test_a_base_class_in_another_file_is_inspected(tmp_path: Path) -> None:
 )
 def test_a_mistake_in_a_node_protocol_gets_a_note(tmp_path: Path, old: str, new: str, note: str) -> None:
     """Without the note, the mistake would silently have no effect."""
-    assert declared(tmp_path, cluster()).notes == ()
-    assert declared(tmp_path, cluster(old, new)).notes == (note,)
+    assert declare_source(tmp_path, cluster()).notes == ()
+    assert declare_source(tmp_path, cluster(old, new)).notes == (note,)
 
 
 def test_messages_without_a_handler_are_noted(tmp_path: Path) -> None:
     text = cluster()
     start, end = text.index("    def receive("), text.index("    def timeout(")
-    (note,) = declared(tmp_path, text[:start] + text[end:]).notes
+    (note,) = declare_source(tmp_path, text[:start] + text[end:]).notes
     assert note.startswith("`Made` has messages (`Ping`) and no handler `receive`, so they are ignored")
 
 

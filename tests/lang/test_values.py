@@ -127,7 +127,7 @@ def test_boolean_keys_are_not_confused_with_integer_keys() -> None:
     pairs = Map({(0, 1): "a"}), Map({(False, True): "a"})
     assert [type(key) for key in numbers] == [int, int]
     assert [type(key) for key in truths] == [bool, bool]
-    assert [[type(n) for n in key] for made in pairs for key in made] == [[int, int], [bool, bool]]
+    assert [[type(n) for n in key] for pair in pairs for key in pair] == [[int, int], [bool, bool]]
 
 
 # -- bags against Counter --
@@ -256,11 +256,11 @@ def test_pickles_do_not_carry_hashes_of_another_process() -> None:
     )
     save = make + "sys.stdout.buffer.write(pickle.dumps(v))"
     load = make + "print(pickle.loads(sys.stdin.buffer.read()) in {v})"
-    one = subprocess.run(
+    saved = subprocess.run(
         [sys.executable, "-c", save], env={"PYTHONHASHSEED": "1"}, capture_output=True, check=True
     )
     other = subprocess.run(
-        [sys.executable, "-c", load], env={"PYTHONHASHSEED": "2"}, input=one.stdout, capture_output=True,
+        [sys.executable, "-c", load], env={"PYTHONHASHSEED": "2"}, input=saved.stdout, capture_output=True,
         check=True,
     )  # fmt: skip
     assert other.stdout.strip() == b"True"

@@ -95,10 +95,10 @@ def data(value: int) -> None:
     write("limit.txt", str(value))
 
 
-def present_for(wanted: int, name: str, text: str = "") -> Setter:
+def present_for(expected: int, name: str, text: str = "") -> Setter:
     def set_value(value: int) -> None:
         write(str(Path(name).with_name("keep")), "")
-        write(name, text) if value == wanted else Path(name).unlink(missing_ok=True)
+        write(name, text) if value == expected else Path(name).unlink(missing_ok=True)
 
     return set_value
 

@@ -74,8 +74,8 @@ PROJECTS = {
 
 def project(folder: Path, name: str) -> str:
     """Write a project, and return the path of its model file."""
-    module, files, more = PROJECTS[name]
-    for path, text in {**files, "tests/test_mine.py": TEST.format(more=more, module=module)}.items():
+    module, files, extra = PROJECTS[name]
+    for path, text in {**files, "tests/test_mine.py": TEST.format(more=extra, module=module)}.items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
         (folder / path).write_text(text)
     return module.replace(".", "/") + ".py"
@@ -92,8 +92,8 @@ def python(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 @pytest.mark.parametrize("name", PROJECTS)
 def test_the_command_finds_the_library_and_the_users_own_modules(name: str, tmp_path: Path) -> None:
     """The command runs as `quorate`, a name that none of the user's folders has."""
-    done = python(tmp_path, "-m", "quorate", "check", project(tmp_path, name), "-c", "rms=1", "--brief")
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = python(tmp_path, "-m", "quorate", "check", project(tmp_path, name), "-c", "rms=1", "--brief")
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 @pytest.mark.parametrize("mode", ["prepend", "importlib"])
@@ -102,8 +102,8 @@ def test_pytest_finds_the_library_and_the_users_modules(name: str, mode: str, tm
     """The plugin is loaded as it is when installed, under a name that cannot be shadowed."""
     project(tmp_path, name)
     plugin = ("-p", "quorate", "-p", "no:cacheprovider", "-p", "no:hypothesispytest")
-    done = python(tmp_path, "-m", "pytest", "-q", f"--import-mode={mode}", *plugin)
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = python(tmp_path, "-m", "pytest", "-q", f"--import-mode={mode}", *plugin)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 def test_a_file_is_loaded_as_only_one_module(tmp_path: Path) -> None:
@@ -114,8 +114,8 @@ def test_a_file_is_loaded_as_only_one_module(tmp_path: Path) -> None:
     )
     (tmp_path / "specs" / "user.py").write_text("from specs.base import Base\n")
     code = "from pathlib import Path; from checker.library.discovery import load_file\nassert load_file(Path('specs/base.py')).same"
-    done = python(tmp_path, "-c", code)
-    assert done.returncode == 0, done.stderr
+    result = python(tmp_path, "-c", code)
+    assert result.returncode == 0, result.stderr
 
 
 def test_quorate_is_an_alias_of_checker(tmp_path: Path) -> None:
@@ -126,8 +126,8 @@ def test_quorate_is_an_alias_of_checker(tmp_path: Path) -> None:
         "assert quorate.lang.model.Model is checker.lang.model.Model\n"
         "assert checker.lang.__spec__.name == 'checker.lang'\n"
     )
-    done = python(tmp_path, "-c", code)
-    assert done.returncode == 0, done.stderr
+    result = python(tmp_path, "-c", code)
+    assert result.returncode == 0, result.stderr
 
 
 def test_mypy_finds_the_library_and_the_users_modules(tmp_path: Path) -> None:
@@ -137,6 +137,6 @@ def test_mypy_finds_the_library_and_the_users_modules(tmp_path: Path) -> None:
         "from quorate import check\nfrom specs.mine import Mine\nreveal_type(check(Mine(rms=1)))\n"
         "from quorate import Modell  # type: ignore[attr-defined]\n"
     )
-    done = python(tmp_path, "-m", "mypy", "--warn-unused-ignores", "typed.py")
-    assert 'Revealed type is "checker.result.result.Result"' in done.stdout
-    assert done.returncode == 0, done.stdout
+    result = python(tmp_path, "-m", "mypy", "--warn-unused-ignores", "typed.py")
+    assert 'Revealed type is "checker.result.result.Result"' in result.stdout
+    assert result.returncode == 0, result.stdout

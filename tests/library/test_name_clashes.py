@@ -59,9 +59,9 @@ def write(files: dict[str, str]) -> None:
 
 def python(*arguments: str, code: int = 0) -> str:
     """Run Python, check its exit code, and return its output on one line."""
-    done = subprocess.run([sys.executable, *arguments], capture_output=True, text=True, timeout=600)
-    assert done.returncode == code, done.stdout + done.stderr
-    return " ".join((done.stdout + done.stderr).split())
+    result = subprocess.run([sys.executable, *arguments], capture_output=True, text=True, timeout=600)
+    assert result.returncode == code, result.stdout + result.stderr
+    return " ".join((result.stdout + result.stderr).split())
 
 
 def quorate(*arguments: str, code: int = 0) -> str:

@@ -60,8 +60,8 @@ def test_the_native_engine_counts_as_tlc_does(
 
 def test_paxos_commit_with_two_resource_managers() -> None:
     """TLC counts its orbits in two minutes."""
-    found = check(PaxosCommit(), deadlock=False, engine="native").states
-    assert found == Counts(119_992, 1_382_227, 28, represented=1_321_761)
+    states = check(PaxosCommit(), deadlock=False, engine="native").states
+    assert states == Counts(119_992, 1_382_227, 28, represented=1_321_761)
 
 
 def _compare(
@@ -74,6 +74,6 @@ def _compare(
     plain = check(model, deadlock=False, symmetry=False, engine=engine, workers=workers)
     assert plain.states == Counts(*states)
     assert plain.holds
-    found = check(model, deadlock=False, engine=engine, workers=workers).states
-    assert (found.distinct, found.generated, found.depth) == orbits
-    assert (found.represented or found.distinct) == states[0]
+    all_states = check(model, deadlock=False, engine=engine, workers=workers).states
+    assert (all_states.distinct, all_states.generated, all_states.depth) == orbits
+    assert (all_states.represented or all_states.distinct) == states[0]

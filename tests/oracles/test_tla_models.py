@@ -84,10 +84,10 @@ def test_orbits_represent_the_states_that_tlc_counts(
 @pytest.mark.parametrize(("model", "name", "states"), SHORTEST)
 def test_counterexamples_are_as_short_as_those_of_tlc(model: Model[Any], name: str, states: int) -> None:
     """Only one property is checked, and its counterexample has as many states as TLC's."""
-    found = check(model, properties=[name])[name]
-    assert found.verdict.evidence is Evidence.VIOLATED
-    assert found.trace is not None
-    assert len(found.trace.steps) == states
+    prop = check(model, properties=[name])[name]
+    assert prop.verdict.evidence is Evidence.VIOLATED
+    assert prop.trace is not None
+    assert len(prop.trace.steps) == states
 
 
 @pytest.mark.parametrize("model", DEADLOCK_FREE, ids=lambda model: type(model).__name__)

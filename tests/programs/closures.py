@@ -1,7 +1,7 @@
 """Random models with a temporal property whose predicates are closures.
 
 The same random condition is written in two ways. Lambdas capture a parameter, loop variables and variables of
-enclosing functions, while the plain method `meant` takes all of them as arguments. `asked_about` lists the values
+enclosing functions, while the plain method `meant` takes all of them as arguments. `expected_captures` lists the values
 that each predicate should capture, in order.
 """
 
@@ -47,7 +47,7 @@ def closure_source(chance: Chance) -> str:
     return source + PROPERTY.format(test=test)
 
 
-def asked_about(model: Model[Any], node: Any) -> list[tuple[Any, ...]]:
+def expected_captures(model: Model[Any], node: Any) -> list[tuple[Any, ...]]:
     """The values that each predicate should capture for a given parameter, as the last arguments of `meant`."""
     colors = type(model).meant.__globals__["Color"]  # type: ignore[attr-defined]
     return [(node, color, number) for color, number in product(colors, range(2))] * 2

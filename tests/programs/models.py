@@ -21,7 +21,7 @@ from checker.library.discovery import find
 from tests.programs import generated_types
 from tests.programs.generated_types import BOOL, COLOR, INT, NODE, Bag, Kind, Record, Seq, Set, Union
 from tests.programs.random_source import Chance
-from tests.programs.statements import Lines, Statements, indented
+from tests.programs.statements import Lines, Statements, indent_lines
 
 HEADER = '''"""A generated model."""
 
@@ -119,7 +119,7 @@ class ModelMaker(Statements):
         if self.chance.coin(4):
             parts.append(self.step_predicate())
         for part in parts:
-            lines += ["", *indented(part)]
+            lines += ["", *indent_lines(part)]
         return "\n".join(lines) + "\n"
 
     def class_lines(self, record: Record) -> Lines:
@@ -163,7 +163,7 @@ class ModelMaker(Statements):
             body = self.body(lambda: self.rich(result, 2), 2, 2)
         self.helpers.append((name, tuple(kind for _, kind in given), result))
         parameters = ", ".join(f"{p}: {kind.loose}" for p, kind in given)
-        return [f"def {name}(self, {parameters}) -> {result.loose}:", *indented(body)]
+        return [f"def {name}(self, {parameters}) -> {result.loose}:", *indent_lines(body)]
 
     def action(self, place: int) -> list[Lines]:
         """An action, after the method that computes one of its domains, if it has one."""
@@ -182,7 +182,7 @@ class ModelMaker(Statements):
                 guards += [f"if {self.make(BOOL, 2)}:", "    return None"]
             body = [*guards, *self.body(self.successor, 2, 2)]
         head = f"def action_{place}(self, s: State, {', '.join(parameters)}) -> State | None:"
-        return [*parts, ["@action", head, *indented(body)]]
+        return [*parts, ["@action", head, *indent_lines(body)]]
 
     def successor(self) -> str:
         """The result of an action: the state with some fields changed, or nothing."""
@@ -224,7 +224,7 @@ class ModelMaker(Statements):
         method = self.fresh("domain_")
         with self.knowing({"s": self.state, "n": NODE}):
             body = self.body(lambda: self.rich(of, 2), 1, 1)
-        lines = [f"def {method}(self, s: State, n: Node) -> {of.loose}:", *indented(body)]
+        lines = [f"def {method}(self, s: State, n: Node) -> {of.loose}:", *indent_lines(body)]
         return f"{name}: {item.text} = one_of({method})", item, lines
 
     def predicate(self, place: int) -> Lines:
@@ -257,5 +257,5 @@ def load(source: str, folder: Path) -> Model[Any]:
     name = hashlib.sha256(source.encode()).hexdigest()[:16]
     path = folder / f"generated_{name}.py"
     path.write_text(source, encoding="utf-8")
-    found: Model[Any] = find(str(path))()
-    return found
+    model: Model[Any] = find(str(path))()
+    return model

@@ -32,35 +32,37 @@ def _attempt(function: Callable[..., Any], *arguments: Any) -> Any:
 
 
 def _stepwise(available: Any, apply: Any, names: Iterable[str], state: Any) -> Outcomes:
-    found: Outcomes = {}
+    outcomes: Outcomes = {}
     for index, name in enumerate(names):
         choices = _attempt(available, index, state)
-        found[name] = choices if choices == RAISES else Counter(choices)
+        outcomes[name] = choices if choices == RAISES else Counter(choices)
         for arguments in () if choices == RAISES else set(choices):
-            found[name, arguments] = _attempt(apply, index, state, arguments)
-    return found
+            outcomes[name, arguments] = _attempt(apply, index, state, arguments)
+    return outcomes
 
 
-def by_cpython(declaration: Declaration, states: tuple[Any, ...]) -> Outcomes:
+def evaluate_in_cpython(declaration: Declaration, states: tuple[Any, ...]) -> Outcomes:
     """Evaluate all actions and predicates with CPython, on a state and on the step to a second state."""
     system, model = ReferenceSystem(declaration), declaration.model
-    found = _stepwise(system.available, system.apply, system.action_names, states[0])
+    outcomes = _stepwise(system.available, system.apply, system.action_names, states[0])
     for part in _predicates(declaration):
-        given = states if part.kind == "step" else states[:1]
-        found[part.name] = _attempt(part.function, model, *given)
-    return found
+        arguments = states if part.kind == "step" else states[:1]
+        outcomes[part.name] = _attempt(part.function, model, *arguments)
+    return outcomes
 
 
-def by_interpreter(system: InterpretedSystem, declaration: Declaration, states: tuple[Any, ...]) -> Outcomes:
-    """Like `by_cpython`, but with the interpreter. Any exception other than `Stuck` is a bug."""
-    found = _stepwise(
+def evaluate_in_interpreter(
+    system: InterpretedSystem, declaration: Declaration, states: tuple[Any, ...]
+) -> Outcomes:
+    """Like `evaluate_in_cpython`, but with the interpreter. Any exception other than `Stuck` is a bug."""
+    outcomes = _stepwise(
         _only_stuck(system.available), _only_stuck(system.apply), system.action_names, states[0]
     )
     for part in _predicates(declaration):
         (predicate,) = system.predicates([part.name])
-        given = states if part.kind == "step" else states[:1]
-        found[part.name] = _attempt(_only_stuck(predicate.holds), *given)
-    return found
+        arguments = states if part.kind == "step" else states[:1]
+        outcomes[part.name] = _attempt(_only_stuck(predicate.holds), *arguments)
+    return outcomes
 
 
 def _predicates(declaration: Declaration) -> tuple[Property, ...]:
@@ -83,12 +85,12 @@ def _only_stuck(function: Callable[..., Any]) -> Callable[..., Any]:
     return call
 
 
-def reachable(declaration: Declaration, most: int) -> list[Any]:
+def reachable(declaration: Declaration, limit: int) -> list[Any]:
     """The first reachable states, ignoring successors after a spec error."""
     system = ReferenceSystem(declaration)
     seen: dict[Any, None] = {}
     waiting: list[Any] = _as_far(system.initial())
-    while waiting and len(seen) < most:
+    while waiting and len(seen) < limit:
         state = waiting.pop(0)
         if state in seen or declaration.state.fault(state) is not None:
             continue
@@ -99,16 +101,16 @@ def reachable(declaration: Declaration, most: int) -> list[Any]:
 
 def _as_far(items: Iterator[Any]) -> list[Any]:
     """The items that an iterator yields before it raises a SpecError."""
-    found = []
+    result = []
     try:
         for item in items:
-            found.append(item)
+            result.append(item)
     except SpecError:
         pass
-    return found
+    return result
 
 
-def sampled(declaration: Declaration, number: int, seed: int = 0) -> list[Any]:
+def sample_states(declaration: Declaration, number: int, seed: int = 0) -> list[Any]:
     """Random well-typed states, which need not be reachable."""
     random = Random(seed)
     return [random_value(declaration.state, random) for _ in range(number)]

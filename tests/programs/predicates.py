@@ -242,9 +242,9 @@ GRAMMAR: dict[str, tuple[Sequence[str], Sequence[str]]] = {
 """For each type its leaves, and its compound expressions with the types of their operands in angle brackets."""
 
 
-def expression(chance: Chance, kind: str = "bool", depth: int = 3) -> str:
+def expression(chance: Chance, type_name: str = "bool", depth: int = 3) -> str:
     """A random expression of a type."""
-    leaves, compounds = GRAMMAR[kind]
+    leaves, compounds = GRAMMAR[type_name]
     template = chance.of(compounds if depth > 0 else leaves)
     return re.sub(r"<([a-z?]+)>", lambda hole: expression(chance, hole[1], chance.below(depth)), template)
 

@@ -24,7 +24,7 @@ from tests.programs.generated_types import (
 Lines = list[str]
 
 
-def indented(lines: Lines) -> Lines:
+def indent_lines(lines: Lines) -> Lines:
     return ["    " + line for line in lines]
 
 
@@ -105,7 +105,7 @@ class Statements(Collections):
             with self.knowing({path: option} if whole else names):
                 guard = f" if {self.make(BOOL, 0)}" if self.chance.coin(4) else ""
                 inner = [f"case {pattern}{guard}:", f"    return {result()}"]
-            lines += indented(inner)
+            lines += indent_lines(inner)
         return lines
 
     def match_color(self, path: str, depth: int) -> Lines:

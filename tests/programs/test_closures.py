@@ -14,9 +14,9 @@ from checker.engine.temporal.alphabet import Letters
 from checker.lang.errors import SpecError
 from checker.lang.temporal import Conjunction, Now
 from tests.compiler.interpreter.system import InterpretedSystem
-from tests.programs.closures import asked_about, closure_source
+from tests.programs.closures import closure_source, expected_captures
 from tests.programs.models import load
-from tests.programs.oracles import RAISES, _attempt, reachable, sampled
+from tests.programs.oracles import RAISES, _attempt, reachable, sample_states
 from tests.programs.random_source import Chance
 
 
@@ -30,16 +30,16 @@ def predicates(formula: Any) -> Iterator[Any]:
         yield formula.predicate
 
 
-def compared(seed: int, folder: Path) -> bool:
+def compare_predicates(seed: int, folder: Path) -> bool:
     """Assert that each predicate matches `meant`. Return False if the compiler refuses the model."""
     model: Any = load(closure_source(Chance.seeded(seed)), folder)
     declaration = declare(model)
     letters = Letters(declaration)
-    states = [*reachable(declaration, 4), *sampled(declaration, 6)]
+    states = [*reachable(declaration, 4), *sample_states(declaration, 6)]
     expected: dict[int, list[Any]] = {}
     for node in declaration.temporal[0].parameters[0].type.members():
-        found = list(predicates(model.asked(node)))
-        for predicate, about in zip(found, asked_about(model, node), strict=True):
+        actual = list(predicates(model.asked(node)))
+        for predicate, about in zip(actual, expected_captures(model, node), strict=True):
             answers = [_attempt(model.meant, state, *about) for state in states]
             assert [_attempt(predicate, state) for state in states] == answers
             assert expected.setdefault(letters.atom(predicate), answers) == answers, (
@@ -50,8 +50,8 @@ def compared(seed: int, folder: Path) -> bool:
     except SpecError as refused:
         assert refused.problem.code.startswith("subset/")  # noqa: PT017
         return False
-    for place, state in enumerate(states):
-        answers = [expected[atom][place] for atom in range(len(letters.atoms))]
+    for index, state in enumerate(states):
+        answers = [expected[atom][index] for atom in range(len(letters.atoms))]
         if RAISES not in answers:
             assert system.atoms_of(state) == sum(1 << atom for atom, true in enumerate(answers) if true)
     return True
@@ -60,5 +60,5 @@ def compared(seed: int, folder: Path) -> bool:
 @pytest.mark.parametrize("block", range(2))
 def test_lambdas_capture_the_right_values(block: int, tmp_path: Path) -> None:
     """Covers parameters, loop variables and variables of enclosing functions."""
-    read = [compared(seed, tmp_path) for seed in range(8 * block, 8 * block + 8)]
+    read = [compare_predicates(seed, tmp_path) for seed in range(8 * block, 8 * block + 8)]
     assert read.count(False) <= 2

@@ -21,9 +21,9 @@ from checker.lang.types import (
 from checker.lang.values import Bag, Map
 
 
-def random_value(kind: FiniteType, random: Random) -> Any:
+def random_value(type_: FiniteType, random: Random) -> Any:
     """A value within a type; small collections are as likely as full ones."""
-    match kind:
+    match type_:
         case RecordType(cls=cls, fields=fields):
             names = [attribute.alias for attribute in attrs.fields(cls)]
             values = [random_value(inner, random) for _, inner in fields]
@@ -43,14 +43,14 @@ def random_value(kind: FiniteType, random: Random) -> Any:
         case IntType(low=None, high=None):  # a parameter whose domain supplies its values
             return random.randint(0, 2)
         case BagType():
-            return _bag(kind, random)
+            return _bag(type_, random)
         case _:
-            return random.choice(list(kind.members()))
+            return random.choice(list(type_.members()))
 
 
-def _has_values(kind: FiniteType) -> bool:
+def _has_values(type_: FiniteType) -> bool:
     """False if a part has no type yet, like the locals at an await that no search has reached."""
-    match kind:
+    match type_:
         case RecordType(fields=fields):
             return all(_has_values(inner) for _, inner in fields)
         case TupleType(items=items):
@@ -61,12 +61,14 @@ def _has_values(kind: FiniteType) -> bool:
             return True
 
 
-def _bag(kind: BagType, random: Random) -> Bag[Any]:
+def _bag(type_: BagType, random: Random) -> Bag[Any]:
     items = [
-        random_value(kind.item, random) for _ in range(random.randint(0, _most(kind.item, kind.capacity)))
+        random_value(type_.item, random) for _ in range(random.randint(0, _most(type_.item, type_.capacity)))
     ]
-    most = kind.max_count
-    return Bag(item for place, item in enumerate(items) if most is None or items[:place].count(item) < most)
+    max_count = type_.max_count
+    return Bag(
+        item for index, item in enumerate(items) if max_count is None or items[:index].count(item) < max_count
+    )
 
 
 def _most(item: FiniteType, limit: int | None) -> int:

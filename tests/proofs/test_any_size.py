@@ -47,11 +47,11 @@ def test_a_counterexample_comes_from_the_size_that_shows_it() -> None:
 def test_lemmas_are_found_at_one_size_and_proved_for_any() -> None:
     """The proof fails without lemmas. Each reported lemma is part of the invariant that is proved for any size."""
     assert prove(TestAndSet(), any_size=True, deadlock=False, find_lemmas=False).exit_code == 3
-    found = prove(TestAndSet(), any_size=True, deadlock=False, find_lemmas=True)
-    assert str(found["mutual_exclusion"].verdict) == "proved for any size"
-    assert found.proof is not None
-    assert found.proof.found
-    assert {one.name for one in found.proof.found} <= set(found.proof.invariant)
+    result = prove(TestAndSet(), any_size=True, deadlock=False, find_lemmas=True)
+    assert str(result["mutual_exclusion"].verdict) == "proved for any size"
+    assert result.proof is not None
+    assert result.proof.found
+    assert {lemma.name for lemma in result.proof.found} <= set(result.proof.invariant)
 
 
 def test_bounds_that_limit_a_proof_are_named() -> None:
@@ -235,7 +235,7 @@ class OddVote(Vote):
 def test_larger_instances_satisfy_the_conditions() -> None:
     declaration = declare(OddVote())
     instances = larger_instances(declaration, free_constants(declaration), refined=False)
-    assert [one.model for one in instances] == [OddVote(5, 3), OddVote(7, 4), OddVote(9, 5)]
+    assert [instance.model for instance in instances] == [OddVote(5, 3), OddVote(7, 4), OddVote(9, 5)]
 
 
 @pytest.mark.parametrize("guests", [3, 4])

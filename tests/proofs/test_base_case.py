@@ -86,7 +86,7 @@ class Guess:
 
     @property
     def predicate(self) -> Predicate:
-        predicate = next(each for each in self.program.properties if each.name == "not_at_1")
+        predicate = next(prop for prop in self.program.properties if prop.name == "not_at_1")
         return evolve(predicate, name=self.name, kind="lemma")
 
 

@@ -23,12 +23,12 @@ from tests.proofs.locks import TestAndSet
 SPENT = out_of_time(5)
 
 
-def spent(*_: Any, **__: Any) -> NoReturn:
+def exhaust_budget(*_: Any, **__: Any) -> NoReturn:
     """Raise OutOfBudget, as the watchdog does in the middle of a function."""
     raise OutOfBudget(SPENT)
 
 
-def proved(**options: Any) -> Result:
+def prove_lock(**options: Any) -> Result:
     """Try to prove a lock whose safety needs a lemma."""
     return prove(TestAndSet(clients=2), properties=["mutual_exclusion"], **options)
 
@@ -43,13 +43,13 @@ def test_a_timeout_in_the_lemma_search_keeps_earlier_results(
     late: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The report blames the timeout, and does not claim that the candidates are insufficient."""
-    monkeypatch.setattr(Learner, late, spent)
-    found = proved(method="induction", find_lemmas=True)
-    assert found.proof is not None
-    assert [one.conjunct for one in found.proof.failures] == ["mutual_exclusion"]
-    assert (found.proof.candidates, found.proof.cut) == (0, SPENT)
-    assert f"the lemma search did not finish: {SPENT}." in found.notes
-    text = flat(found)
+    monkeypatch.setattr(Learner, late, exhaust_budget)
+    result = prove_lock(method="induction", find_lemmas=True)
+    assert result.proof is not None
+    assert [failure.conjunct for failure in result.proof.failures] == ["mutual_exclusion"]
+    assert (result.proof.candidates, result.proof.cut) == (0, SPENT)
+    assert f"the lemma search did not finish: {SPENT}." in result.notes
+    text = flat(result)
     assert f"The search for lemmas did not finish ({SPENT}): allow more `--timeout`." in text
     assert "are not enough" not in text
 
@@ -58,10 +58,10 @@ def test_a_finished_lemma_search_reports_that_the_candidates_are_not_enough(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(Learner, "_exclude", lambda *_: None)
-    found = proved(method="induction", find_lemmas=True)
-    assert found.proof is not None
-    assert not found.proof.cut
-    assert f"the {found.proof.candidates:,} candidates that were tried are not enough." in flat(found)
+    result = prove_lock(method="induction", find_lemmas=True)
+    assert result.proof is not None
+    assert not result.proof.cut
+    assert f"the {result.proof.candidates:,} candidates that were tried are not enough." in flat(result)
 
 
 def test_a_search_that_times_out_leaves_reachability_unknown(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -71,9 +71,9 @@ def test_a_search_that_times_out_leaves_reachability_unknown(monkeypatch: pytest
         raise unfinished(SPENT, None)
 
     monkeypatch.setattr("checker.proofs.reachable_states.search_reachable_states", nothing)
-    found = proved(method="induction")
-    assert found.proof is not None
-    assert found.proof.failures[0].reachable is None
+    result = prove_lock(method="induction")
+    assert result.proof is not None
+    assert result.proof.failures[0].reachable is None
 
 
 def test_the_timeout_ends_the_encoding_for_any_size(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -81,7 +81,7 @@ def test_the_timeout_ends_the_encoding_for_any_size(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(
         "checker.proofs.any_size._find_early_violation", lambda *_: pytest.fail("it was encoded")
     )
-    result = proved(any_size=True, timeout_s=1e-9)
+    result = prove_lock(any_size=True, timeout_s=1e-9)
     assert (result.exit_code, result.stopped) == (3, out_of_time(1e-9))
 
 
@@ -90,7 +90,7 @@ def test_the_fixed_size_prover_leaves_time_for_the_general_one(monkeypatch: pyte
         self.session.began -= self.session.seconds_left() or 0
 
     monkeypatch.setattr(Prover, "_induction", use_all_time)
-    assert proved(any_size=True, timeout_s=1000).exit_code == 0
+    assert prove_lock(any_size=True, timeout_s=1000).exit_code == 0
 
 
 def test_a_phase_does_not_report_the_whole_budget_as_spent() -> None:
@@ -101,11 +101,11 @@ def test_a_phase_does_not_report_the_whole_budget_as_spent() -> None:
 
 def test_an_unreached_sometimes_reports_the_timeout() -> None:
     """The report does not suggest a deeper search, because nothing shows that depth is the problem."""
-    found = prove(TestAndSet(clients=2), timeout_s=1e-9)
-    reached = [prop for prop in found.properties if prop.kind == "sometimes"]
+    result = prove(TestAndSet(clients=2), timeout_s=1e-9)
+    reached = [prop for prop in result.properties if prop.kind == "sometimes"]
     assert reached
     assert all("the time budget of 1e-09 s ran out" in prop.evidence for prop in reached)
-    text = flat(found)
+    text = flat(result)
     assert "allow more `--timeout`; or try smaller constants." in text
     assert "search deeper" not in text
 

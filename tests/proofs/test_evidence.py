@@ -29,20 +29,20 @@ class Rises(Walk):
         return s.x == 2
 
 
-def written(folder: Path) -> list[Path]:
+def list_queries(folder: Path) -> list[Path]:
     return sorted(folder.glob("*.smt2"))
 
 
-def proved(folder: Path, *, again: bool = False) -> Result:
+def prove_ring(folder: Path, *, again: bool = False) -> Result:
     return prove(RingWithLemma(), method="induction", emit=str(folder), recheck=again)
 
 
 def test_every_verification_condition_is_a_file_that_both_solvers_refute(tmp_path: Path) -> None:
     """Each conjunct and action has a file, with a header comment that names the claim."""
-    result = proved(tmp_path)
+    result = prove_ring(tmp_path)
     assert result.proof is not None
-    files = written(tmp_path)
-    claims = {(one.conjunct, one.action) for one in result.proof.obligations}
+    files = list_queries(tmp_path)
+    claims = {(obligation.conjunct, obligation.action) for obligation in result.proof.obligations}
     assert len(files) == len(claims)
     for solver in ("cvc5", "z3"):
         assert {recheck(file, solver).status for file in files} == {"unsat"}
@@ -52,26 +52,30 @@ def test_every_verification_condition_is_a_file_that_both_solvers_refute(tmp_pat
 
 
 def test_the_result_names_the_solvers_that_agreed(tmp_path: Path) -> None:
-    proof = proved(tmp_path, again=True).proof
+    proof = prove_ring(tmp_path, again=True).proof
     assert proof is not None
     assert [name.split()[0] for name in proof.solvers] == ["Z3", "cvc5"]
-    agreed = [[name.split()[0] for name in one.solvers] for one in proof.obligations]
+    agreed = [[name.split()[0] for name in obligation.solvers] for obligation in proof.obligations]
     assert agreed == [["Z3", "cvc5"]] * len(proof.obligations)
     assert proof.emitted == str(tmp_path)
 
 
-def agreed(result: Result) -> dict[tuple[str, str], int]:
+def count_confirmations(result: Result) -> dict[tuple[str, str], int]:
     """Return the number of solvers that confirmed each proved obligation."""
     assert result.proof is not None
-    met = [one for one in result.proof.obligations if one.outcome == "proved"]
-    return {(one.conjunct, one.action): len(one.solvers) for one in met}
+    proved_obligations = [
+        obligation for obligation in result.proof.obligations if obligation.outcome == "proved"
+    ]
+    return {
+        (obligation.conjunct, obligation.action): len(obligation.solvers) for obligation in proved_obligations
+    }
 
 
 def test_only_rechecked_obligations_list_two_solvers() -> None:
     """CPython replays a trace that was found. The second solver only rechecks claims that no trace exists."""
     names = ["x_is_2", "y_stays_below_x"]
-    found = agreed(prove(Rises(), properties=names, method="bmc", depth=4, recheck=True))
-    assert found == {("x_is_2", ""): 1, ("y_stays_below_x", ""): 2}
+    counts = count_confirmations(prove(Rises(), properties=names, method="bmc", depth=4, recheck=True))
+    assert counts == {("x_is_2", ""): 1, ("y_stays_below_x", ""): 2}
 
 
 def test_the_base_cases_of_k_induction_are_rechecked(tmp_path: Path) -> None:
@@ -79,8 +83,8 @@ def test_the_base_cases_of_k_induction_are_rechecked(tmp_path: Path) -> None:
     result = prove(Ring(), method="k-induction", depth=5, emit=str(tmp_path), recheck=True)
     assert result.proof is not None
     assert (result.proof.method, result.proof.depth) == ("k-induction", 4)
-    assert set(agreed(result).values()) == {2}
-    assert len([file for file in written(tmp_path) if "depth" in file.name]) == 4
+    assert set(count_confirmations(result).values()) == {2}
+    assert len([file for file in list_queries(tmp_path) if "depth" in file.name]) == 4
 
 
 def test_disagreement_between_solvers_is_an_internal_error(tmp_path: Path) -> None:
@@ -97,7 +101,7 @@ def test_disagreement_between_solvers_is_an_internal_error(tmp_path: Path) -> No
             "ring",
             timeout_s=20.0,
             stopped=None,
-            on_progress=lambda done: None,
+            on_progress=lambda _result: None,
         )
         return [answer.status for _, answer in second.answers]
 
@@ -119,4 +123,4 @@ def test_a_recheck_without_the_second_solver_is_a_call_error(monkeypatch: pytest
 def test_no_condition_is_exported_for_an_unproved_property(tmp_path: Path) -> None:
     result = prove(Ring(), method="induction", emit=str(tmp_path))
     assert result.exit_code == 0  # by a search
-    assert not [file for file in written(tmp_path) if "never_6" in file.name]
+    assert not [file for file in list_queries(tmp_path) if "never_6" in file.name]

@@ -9,7 +9,7 @@ from checker.result.proof import InductionFailure
 
 
 def test_reachability_is_unknown_in_another_instance():
-    searched = check(find("mutex")(), engine="python")
+    result = check(find("mutex")(), engine="python")
     failure = InductionFailure("mutual_exclusion", "acquires", trace=None)
-    assert classify_failure(failure, searched).reachable is False
-    assert classify_failure(evolve(failure, has_other_constants=True), searched).reachable is None
+    assert classify_failure(failure, result).reachable is False
+    assert classify_failure(evolve(failure, has_other_constants=True), result).reachable is None

@@ -23,7 +23,7 @@ def program_of(spec: str, *constants: str) -> Program:
 
 
 @pytest.mark.parametrize(
-    ("spec", "most"),
+    ("spec", "limit"),
     [
         ("raft-keeps-conflicts", 12_000),
         ("raft-commits-earlier-terms", 20_000),
@@ -31,45 +31,45 @@ def program_of(spec: str, *constants: str) -> Program:
         ("paxos-ignores-reports", 6_000),
     ],
 )
-def test_a_frame_stays_small(spec: str, most: int) -> None:
+def test_a_frame_stays_small(spec: str, limit: int) -> None:
     """A frame costs about a tenth of the gates that a pairwise comparison of packets would need."""
     unrolling = Unrolling(SymbolicModel(program_of(spec)), initial=True)
     unrolling.extend()
     before = unrolling.circuit.size
     unrolling.extend()
-    assert unrolling.circuit.size - before < most
+    assert unrolling.circuit.size - before < limit
 
 
 def test_a_choice_of_sequences_is_as_long_as_the_longest() -> None:
     """The selection equals the chosen sequence, even if some items may be absent."""
     circuit = Circuit()
     test, *present = (circuit.variable(name) for name in "tabcd")
-    one = Seq(tuple((lit, Cases({at: 1})) for at, lit in enumerate(present)), dense=False)
+    sequence = Seq(tuple((lit, Cases({at: 1})) for at, lit in enumerate(present)), dense=False)
     other = Seq(tuple((lit, Cases({at + 10: 1})) for at, lit in enumerate(present[:2])), dense=False)
-    chosen = select(circuit, [(test, one), (-test, other)])
+    chosen = select(circuit, [(test, sequence), (-test, other)])
     assert isinstance(chosen, Seq)
     assert (len(chosen.entries), chosen.dense) == (4, False)
     for number in range(32):
-        known = {lit: bool(number >> place & 1) for place, lit in enumerate((test, *present))}
-        lits = [lit for here, item in chosen.entries for lit in (here, *item.cases.values())]  # type: ignore[union-attr]
+        known = {lit: bool(number >> index & 1) for index, lit in enumerate((test, *present))}
+        lits = [lit for flag, item in chosen.entries for lit in (flag, *item.cases.values())]  # type: ignore[union-attr]
         values = circuit.evaluate(known, lits)
-        found = [
+        members = [
             value
-            for here, item in chosen.entries
-            if holds(values, here)
+            for flag, item in chosen.entries
+            if holds(values, flag)
             for value, lit in item.cases.items()  # type: ignore[union-attr]
             if holds(values, lit)
         ]
         items = range(4) if known[test] else range(2)
-        assert found == [at if known[test] else at + 10 for at in items if known[present[at]]]
+        assert members == [at if known[test] else at + 10 for at in items if known[present[at]]]
 
 
-def shortest(program: Program, name: str, most: int) -> int | None:
+def shortest(program: Program, name: str, limit: int) -> int | None:
     """Return the fewest steps to a state that violates a property, or None."""
     theory = Theory(program)
     unrolling = Unrolling(theory.model, initial=True)
     with Session().solver(theory.circuit) as solver:
-        for steps in range(most + 1):
+        for steps in range(limit + 1):
             solver.require((unrolling.extend() if steps else unrolling.frames[0]).reached)
             answer = solver.check([-theory.holds(name, unrolling.frames[-1].value)], 120)
             assert answer.status in ("sat", "unsat")

@@ -69,40 +69,40 @@ class Maker(ModelMaker):
         return made
 
 
-def searched(model: Model[Any]) -> Result | None:
+def search_fully(model: Model[Any]) -> Result | None:
     """Return the result of a complete search, or None if it does not finish or the spec raises."""
     try:
-        found = check(
+        result = check(
             model, engine="python", symmetry=False, keep_going=True, max_states=2000, timeout_s=10.0
         )
     except SpecError:
         return None
-    return None if found.stopped else found
+    return None if result.stopped else result
 
 
-def states_in(prop: PropertyResult) -> int | None:
+def trace_length(prop: PropertyResult) -> int | None:
     return None if prop.trace is None else len(prop.trace.steps)
 
 
-def agreeing(truth: PropertyResult, said: PropertyResult) -> str:
+def assert_consistent(truth: PropertyResult, prop: PropertyResult) -> str:
     """Assert that a verdict is consistent with the search, and return its category."""
-    evidence, wrong = said.verdict.evidence, truth.verdict.evidence is Evidence.VIOLATED
-    if said.kind == "sometimes":
-        if said.trace is not None:
+    evidence, wrong = prop.verdict.evidence, truth.verdict.evidence is Evidence.VIOLATED
+    if prop.kind == "sometimes":
+        if prop.trace is not None:
             assert not wrong
-            assert states_in(said) == states_in(truth)
+            assert trace_length(prop) == trace_length(truth)
         assert evidence is not Evidence.PROVED
         return "sometimes"
     if evidence is Evidence.PROVED:
-        assert not wrong, f"{said.name} is proved and violated"
+        assert not wrong, f"{prop.name} is proved and violated"
         return "proved"
     if evidence is Evidence.VIOLATED:
-        assert wrong, f"{said.name} is said to be violated"
-        assert states_in(said) == states_in(truth)
-        return "violated" if states_in(said) == 1 else "violated later"
+        assert wrong, f"{prop.name} is said to be violated"
+        assert trace_length(prop) == trace_length(truth)
+        return "violated" if trace_length(prop) == 1 else "violated later"
     if evidence is Evidence.BOUNDED:
-        assert said.verdict.depth is not None
-        assert not wrong or (states_in(truth) or 0) > said.verdict.depth, f"{said.name} is violated"
+        assert prop.verdict.depth is not None
+        assert not wrong or (trace_length(truth) or 0) > prop.verdict.depth, f"{prop.name} is violated"
         return "bounded"
     assert evidence is Evidence.UNKNOWN
     return "unknown"
@@ -110,19 +110,19 @@ def agreeing(truth: PropertyResult, said: PropertyResult) -> str:
 
 def attempts(model: Model[Any], truth: Result) -> list[Result]:
     """Prove with each method. Bounded checking also runs on the properties that no initial state violates."""
-    early = {prop.name for prop in truth.violated if states_in(prop) == 1}
+    early = {prop.name for prop in truth.violated if trace_length(prop) == 1}
     later = [prop.name for prop in truth.properties if prop.name not in early and prop.kind != "sometimes"]
-    found = [
+    results = [
         prove_blindly(model, "induction", query_timeout_s=5.0),
         prove_blindly(model, "k-induction", 3, query_timeout_s=5.0),
         prove_blindly(model, "bmc", DEPTH, query_timeout_s=5.0),
     ]
     if later:
-        found.append(prove_blindly(model, "bmc", DEPTH, properties=later, query_timeout_s=5.0))
-    return found
+        results.append(prove_blindly(model, "bmc", DEPTH, properties=later, query_timeout_s=5.0))
+    return results
 
 
-def compiled(model: Model[Any], truth: Result) -> list[Result]:
+def attempt_proofs(model: Model[Any], truth: Result) -> list[Result]:
     """Return the proof attempts, or none if the model cannot be compiled."""
     try:
         compile_model(declare(model))
@@ -136,12 +136,12 @@ def test_no_verdict_contradicts_a_search(begin: int, tmp_path: Path) -> None:
     seen: Counter[str] = Counter()
     for seed in range(begin, begin + AT_ONCE):
         model = load(Maker(Chance.seeded(seed)).source(), tmp_path)
-        truth = searched(model)
+        truth = search_fully(model)
         if truth is None:
             continue
-        for result in compiled(model, truth):
-            for said in result.properties:
-                seen[agreeing(truth[said.name], said)] += 1
+        for result in attempt_proofs(model, truth):
+            for prop in result.properties:
+                seen[assert_consistent(truth[prop.name], prop)] += 1
     assert min(seen[word] for word in ("proved", "violated", "violated later", "bounded")) >= 3, seen
 
 
@@ -153,8 +153,8 @@ def test_a_spec_that_raises_in_a_reachable_state_is_never_proved(tmp_path: Path)
         truth = outcome(lambda model=model: check(model, engine="python", symmetry=False, max_states=300))
         if isinstance(truth, SpecError):
             raised += 1
-            said = outcome(lambda model=model: prove_blindly(model, "k-induction", 2, query_timeout_s=5.0))
-            assert isinstance(said, SpecError) or said.verdict.evidence is not Evidence.PROVED, truth
+            attempt = outcome(lambda model=model: prove_blindly(model, "k-induction", 2, query_timeout_s=5.0))
+            assert isinstance(attempt, SpecError) or attempt.verdict.evidence is not Evidence.PROVED, truth
     assert raised >= 2
 
 

@@ -33,11 +33,11 @@ def without_lemmas(folder: Path) -> Model[Any]:
     return model
 
 
-def pasted(module: Any, name: str, result: Result, folder: Path) -> type[Model[Any]]:
+def paste_lemmas(module: Any, name: str, result: Result, folder: Path) -> type[Model[Any]]:
     """Write a copy of a module with the inferred lemmas in a subclass, and return that subclass."""
     assert result.proof is not None
     lines = ["", "", "@frozen", f"class Pasted({name}):", '    """With what was found."""', ""]
-    methods = [textwrap.indent(textwrap.dedent(found.source), "    ") for found in result.proof.found]
+    methods = [textwrap.indent(textwrap.dedent(lemma.source), "    ") for lemma in result.proof.found]
     path = folder / f"pasted_{name.lower()}.py"
     source = (
         Path(inspect.getfile(module))
@@ -57,40 +57,40 @@ def safety(result: Result) -> set[Evidence]:
 @pytest.mark.parametrize("model", [TestAndSet(clients=2), FencedLease(), Peterson(), TicketLock()], ids=repr)
 def test_locks_are_proved_by_found_lemmas_alone(model: Model[Any], tmp_path: Path) -> None:
     """Induction fails without the lemmas. Once they are pasted in, it succeeds without a lemma search."""
-    properties = [one.name for one in declare(model).properties if one.kind == "always"]
+    properties = [prop.name for prop in declare(model).properties if prop.kind == "always"]
     assert (
         Evidence.PROVED not in safety(prove_blindly(model, "induction", properties=properties))
         or len(properties) > 1
     )
-    found = prove_blindly(model, "induction", properties=properties, find_lemmas=True)
-    assert safety(found) == {Evidence.PROVED}
-    assert found.proof is not None
-    assert found.proof.found
-    again = pasted(locks, type(model).__name__, found, tmp_path)()
+    outcome = prove_blindly(model, "induction", properties=properties, find_lemmas=True)
+    assert safety(outcome) == {Evidence.PROVED}
+    assert outcome.proof is not None
+    assert outcome.proof.found
+    again = paste_lemmas(locks, type(model).__name__, outcome, tmp_path)()
     result = prove_blindly(again, "induction", properties=properties)
     assert safety(result) == {Evidence.PROVED}
-    assert {one.name for one in found.proof.found} <= {lemma.name for lemma in declare(again).lemmas}
+    assert {lemma.name for lemma in outcome.proof.found} <= {lemma.name for lemma in declare(again).lemmas}
 
 
 def test_two_phase_commit_is_proved_without_its_lemmas(tmp_path: Path) -> None:
     """`quorate prove` infers lemmas by default."""
     model = without_lemmas(tmp_path)
     assert safety(prove_blindly(model, "induction")) != {Evidence.PROVED}
-    found = prove(model)
-    assert safety(found) == {Evidence.PROVED}
-    assert found.proof is not None
-    assert found.proof.candidates > len(found.proof.found) > 0
+    result = prove(model)
+    assert safety(result) == {Evidence.PROVED}
+    assert result.proof is not None
+    assert result.proof.candidates > len(result.proof.found) > 0
 
 
 def test_inferred_lemmas_do_not_prove_a_broken_variant() -> None:
     model = TwoPhaseCommitUnilateralAbort(rms=2)
-    found = prove_blindly(model, "induction", properties=["consistency"], find_lemmas=True)
-    assert found["consistency"].verdict.evidence is Evidence.UNKNOWN
+    result = prove_blindly(model, "induction", properties=["consistency"], find_lemmas=True)
+    assert result["consistency"].verdict.evidence is Evidence.UNKNOWN
     assert prove(model)["consistency"].verdict.evidence is Evidence.VIOLATED
 
 
 def test_no_lemma_is_inferred_for_a_spec_that_needs_none() -> None:
-    found = prove(TwoPhaseCommit(rms=2), find_lemmas=True)
-    assert found.proof is not None
-    assert found.proof.found == ()
+    result = prove(TwoPhaseCommit(rms=2), find_lemmas=True)
+    assert result.proof is not None
+    assert result.proof.found == ()
     assert compile_model(declare(TwoPhaseCommit(rms=2))).properties

@@ -34,7 +34,7 @@ def test_inferred_lemmas_that_fail_for_any_size_are_only_counted(monkeypatch: py
 def test_lemmas_that_a_spec_cannot_write_share_a_row() -> None:
     result = prove(TestAndSet(clients=2), properties=["mutual_exclusion"])
     assert result.proof is not None
-    found = tuple(evolve(lemma, source="") for lemma in result.proof.found)
-    report = render(evolve(result, proof=evolve(result.proof, found=found)), verbose=True)
-    assert f"{len(found)} inferred lemma" in report
-    assert not [lemma for lemma in found if lemma.name in report]
+    lemmas = tuple(evolve(lemma, source="") for lemma in result.proof.found)
+    report = render(evolve(result, proof=evolve(result.proof, found=lemmas)), verbose=True)
+    assert f"{len(lemmas)} inferred lemma" in report
+    assert not [lemma for lemma in lemmas if lemma.name in report]

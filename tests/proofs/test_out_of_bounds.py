@@ -83,12 +83,12 @@ class BadLemma(Pool):
 @pytest.mark.parametrize("options", METHODS, ids=lambda options: options["method"])
 @pytest.mark.parametrize("model", [Pool, LongLog, FullSet, BadStep, BadLemma])
 def test_a_violation_out_of_bounds_is_found(model: type[Pool], options: dict[str, Any]) -> None:
-    searched = check(model(), properties=["claim"], engine="python")["claim"]
+    prop = check(model(), properties=["claim"], engine="python")["claim"]
     proved = prove(model(), properties=["claim"], **options)["claim"]
-    assert searched.verdict.evidence is proved.verdict.evidence is Evidence.VIOLATED
+    assert prop.verdict.evidence is proved.verdict.evidence is Evidence.VIOLATED
     assert proved.trace is not None
-    assert searched.trace is not None
-    assert [step.state for step in proved.trace.steps] == [step.state for step in searched.trace.steps]
+    assert prop.trace is not None
+    assert [step.state for step in proved.trace.steps] == [step.state for step in prop.trace.steps]
 
 
 def test_bounded_checking_counts_the_state_out_of_bounds() -> None:

@@ -250,9 +250,9 @@ def test_lemmas_about_labelled_awaits_can_be_pasted() -> None:
 
 def test_a_counterexample_to_induction_says_where_each_process_waits() -> None:
     (failure,) = prove(Peterson(), deadlock=False, method="induction").proof.failures
-    places = [line for line in failure.why if line.startswith("in state 0, side(")]
-    assert len(places) == 2
-    assert all("waits at `await " in line and "locks.py:" in line for line in places)
+    lines = [line for line in failure.why if line.startswith("in state 0, side(")]
+    assert len(lines) == 2
+    assert all("waits at `await " in line and "locks.py:" in line for line in lines)
 
 
 def test_lemmas_about_calls_and_locals_use_public_names() -> None:

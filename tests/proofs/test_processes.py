@@ -207,8 +207,8 @@ CALLS = 'all(s.local_at(k, "client.swap", "new") > 0 for c in self.every(Client)
 
 
 def counter(folder: Path, test: str, faults: str = "", mark: str = "lemma") -> Any:
-    more = f"{faults}@{mark}\ndef helps(self, s: State) -> bool:\n return {test}"
-    return spec(folder, "", INCREMENT, "s.store.value >= 0", more)
+    extra = f"{faults}@{mark}\ndef helps(self, s: State) -> bool:\n return {test}"
+    return spec(folder, "", INCREMENT, "s.store.value >= 0", extra)
 
 
 def test_lemmas_name_awaits_locals_and_late_calls(tmp_path: Path) -> None:

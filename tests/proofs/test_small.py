@@ -46,7 +46,7 @@ def verdicts(result: Result) -> dict[str, str]:
 
 def failure_of(result: Result, name: str) -> InductionFailure:
     assert result.proof is not None
-    (failure,) = [each for each in result.proof.failures if each.conjunct == name]
+    (failure,) = [item for item in result.proof.failures if item.conjunct == name]
     return failure
 
 
@@ -87,15 +87,15 @@ def fewest(model: Model[Any], name: str) -> int:
     declaration = declare(model)
     system = ReferenceSystem(declaration)
     start = next(system.initial())
-    invariants = [one.function for one in declaration.properties if one.kind == "always"]
-    broken = next(one.function for one in declaration.properties if one.name == name)
-    found = []
+    invariants = [prop.function for prop in declaration.properties if prop.kind == "always"]
+    broken = next(prop.function for prop in declaration.properties if prop.name == name)
+    distances = []
     for state in declaration.state.members():
         if all(holds(model, state) for holds in invariants):
             after = [new for _, _, new in system.successors(state) if system.fault(new, None) is None]
             if any(not broken(model, new) for new in after):
-                found.append((state.x != start.x) + (state.y != start.y))
-    return min(found)
+                distances.append((state.x != start.x) + (state.y != start.y))
+    return min(distances)
 
 
 @pytest.mark.parametrize(
@@ -115,10 +115,10 @@ def test_a_counterexample_that_cpython_rejects_is_an_internal_error() -> None:
     claim = theory.preserved("x_is_even", "goes_round")
     tampered = Claim(claim.conjunct, claim.action, claim.context, TRUE, claim.step)
     with session.solver(theory.circuit) as solver:
-        found = solver.check([*claim.context, theory.hypothesis("x_is_even"), theory.hypothesis("never_6")])
+        result = solver.check([*claim.context, theory.hypothesis("x_is_even"), theory.hypothesis("never_6")])
     failures = CounterexampleBuilder(declaration, theory, session)
     with pytest.raises(InternalError, match="CPython does not"):
-        failures.build(Failure(tampered, ("never_6", "x_is_even"), found.assignment))
+        failures.build(Failure(tampered, ("never_6", "x_is_even"), result.assignment))
 
 
 def test_a_counterexample_that_violates_a_hypothesis_is_an_internal_error() -> None:
@@ -127,13 +127,13 @@ def test_a_counterexample_that_violates_a_hypothesis_is_an_internal_error() -> N
     theory, session = Theory(compile_model(declaration)), Session()
     claim = theory.preserved("never_6", "falls")
     with session.solver(theory.circuit) as solver:
-        found = solver.check([*claim.context, claim.violation])
+        result = solver.check([*claim.context, claim.violation])
     failures = CounterexampleBuilder(declaration, theory, session)
-    failures.build(Failure(claim, ("never_6",), found.assignment))
+    failures.build(Failure(claim, ("never_6",), result.assignment))
     tampered = theory.holds("x_is_even", theory.state)
     theory._holds["x_is_even", theory.state] = -tampered
     with pytest.raises(InternalError, match="Z3 assumes `x_is_even`"):
-        failures.build(Failure(claim, ("never_6", "x_is_even"), found.assignment))
+        failures.build(Failure(claim, ("never_6", "x_is_even"), result.assignment))
 
 
 # -- k-induction --
@@ -156,9 +156,9 @@ def test_a_lemma_makes_plain_induction_sufficient() -> None:
 @pytest.mark.parametrize("k", [2, 4, 6, 8])
 def test_a_violated_property_is_not_proved_for_any_k(k: int) -> None:
     """Either the base case finds the violation in the sixth state, or the inductive step fails."""
-    said = verdicts(prove_blindly(Walk(), "k-induction", k))
-    assert said["never_5"] != PROVED
-    assert said["y_stays_below_x"] == said["steps_are_small"] == PROVED
+    actual = verdicts(prove_blindly(Walk(), "k-induction", k))
+    assert actual["never_5"] != PROVED
+    assert actual["y_stays_below_x"] == actual["steps_are_small"] == PROVED
 
 
 # -- bounds, boundaries and exceptions --
@@ -167,13 +167,13 @@ def test_a_violated_property_is_not_proved_for_any_k(k: int) -> None:
 def test_states_beyond_the_boundary_are_checked_but_not_expanded() -> None:
     """State 5 is generated and violates a property, but no step leads on to 6."""
     result = prove_blindly(Fenced(), "induction")
-    said = verdicts(result)
-    assert (said["never_6"], said["never_5"]) == (PROVED, UNKNOWN)
+    actual = verdicts(result)
+    assert (actual["never_6"], actual["never_5"]) == (PROVED, UNKNOWN)
     assert result.proof is not None
     assert result.proof.bounds == ("`goes_up` can leave the boundary",)
-    found = prove_blindly(Fenced(), "bmc", 9)["never_5"].trace
-    assert found is not None
-    assert len(found.steps) == 6
+    trace = prove_blindly(Fenced(), "bmc", 9)["never_5"].trace
+    assert trace is not None
+    assert len(trace.steps) == 6
 
 
 def test_bounds_that_a_step_exceeds_are_named() -> None:
@@ -193,16 +193,18 @@ def test_an_initial_state_beyond_the_boundary_is_named(method: Any) -> None:
     assert result["y_is_0"].evidence.endswith("; for states within the bounds only")
 
 
-@pytest.mark.parametrize(("seconds", "room"), [(0.0, 10_000), (None, 0)], ids=["no time", "too large"])
-def test_bounds_that_the_solver_could_not_decide_are_reported(seconds: float | None, room: int) -> None:
+@pytest.mark.parametrize(("seconds", "slack"), [(0.0, 10_000), (None, 0)], ids=["no time", "too large"])
+def test_bounds_that_the_solver_could_not_decide_are_reported(seconds: float | None, slack: int) -> None:
     declaration = declare(Fenced())
     theory, session = Theory(compile_model(declaration)), Session(timeout_s=seconds)
     failures = CounterexampleBuilder(declaration, theory, session)
-    theory.circuit.limit = theory.circuit.size + room
+    theory.circuit.limit = theory.circuit.size + slack
     with InductionProver(theory, session) as inductor:
-        said = [failures.describe_bound(each) for each in inductor.find_exceeded_bounds(["never_6"])]
+        descriptions = [
+            failures.describe_bound(bound) for bound in inductor.find_exceeded_bounds(["never_6"])
+        ]
     action = theory.actions[0]
-    assert f"`{action}` may exceed the bounds; the solver could not decide this in time" in said
+    assert f"`{action}` may exceed the bounds; the solver could not decide this in time" in descriptions
 
 
 def test_nothing_is_proved_while_some_state_of_the_invariant_raises() -> None:

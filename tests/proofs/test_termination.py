@@ -23,7 +23,7 @@ def test_a_bounded_retry_hides_no_deadlock(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("body", "more"),
+    ("body", "extra"),
     [
         ("while await s.store.read() == 0:\n pass", ""),
         ("for _ in range(3):\n await self.poll(s)", POLL),
@@ -31,5 +31,5 @@ def test_a_bounded_retry_hides_no_deadlock(tmp_path: Path) -> None:
     ],
     ids=["loop", "helper", "action"],
 )
-def test_anything_else_may_run_forever(body: str, more: str, tmp_path: Path) -> None:
-    assert not always_terminates(declare(spec(tmp_path, "", body, more=more)))
+def test_anything_else_may_run_forever(body: str, extra: str, tmp_path: Path) -> None:
+    assert not always_terminates(declare(spec(tmp_path, "", body, more=extra)))

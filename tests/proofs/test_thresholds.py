@@ -264,7 +264,10 @@ def test_a_backoff_that_may_overflow_gets_a_warning_at_its_line(passes, warnings
     )
     result = prove_model(load(text, tmp_path).Program(), any_size=True, method="induction", deadlock=False)
     assert result.verdict.evidence is Evidence.PROVED_ANY
-    assert sum("fits in a float" in each and each.at is not None for each in result.warnings) == warnings
+    assert (
+        sum("fits in a float" in warning and warning.at is not None for warning in result.warnings)
+        == warnings
+    )
 
 
 def test_a_task_that_reads_the_state_when_it_is_created_is_an_assumption(tmp_path):

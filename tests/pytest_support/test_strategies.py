@@ -116,7 +116,7 @@ def kinds() -> st.SearchStrategy[Any]:
             st.builds(MapType, leaves, inner),
             st.builds(BagType, inner, limit, limit | st.none()),
             st.builds(BagType, inner, st.none(), limit),
-            inner.map(lambda kind: UnionType((NoneType(), RecordType(Pair, (("node", SortType(Node, 2)), ("_small", kind)))))),
+            inner.map(lambda type_: UnionType((NoneType(), RecordType(Pair, (("node", SortType(Node, 2)), ("_small", type_)))))),
         )  # fmt: skip
 
     return st.recursive(leaves, build, max_leaves=3)
@@ -161,9 +161,9 @@ def test_drawn_values_belong_to_any_type(data: st.DataObject, kind: Any) -> None
 )
 def test_every_value_can_be_drawn(annotation: Any) -> None:
     """A strategy can reach every value of a small type."""
-    kind = TYPES.resolve(annotation, None)  # type: ignore[arg-type]
-    for member in kind.members():
-        assert find(strategy(kind), lambda value, wanted=member: value == wanted) == member
+    type_ = TYPES.resolve(annotation, None)  # type: ignore[arg-type]
+    for member in type_.members():
+        assert find(strategy(type_), lambda value, target=member: value == target) == member
 
 
 def test_values_shrink_to_the_smallest() -> None:
@@ -187,8 +187,8 @@ def test_values_shrink_to_the_smallest() -> None:
 @pytest.mark.parametrize("given_model", [MODEL, declare(MODEL), TYPES])
 def test_values_accepts_a_model_a_declaration_or_a_resolver(given_model: Any) -> None:
     """Each of them knows the bounds."""
-    most = find(values(given_model, Annotated[int, Between(0, "most")]), lambda n: n >= 2)
-    assert most == 2
+    largest = find(values(given_model, Annotated[int, Between(0, "most")]), lambda n: n >= 2)
+    assert largest == 2
 
 
 def test_values_of_a_model_class_is_a_call_error() -> None:

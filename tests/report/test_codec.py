@@ -58,7 +58,7 @@ INT = IntType(-3, 2**60)
 LEAVES = [BoolType(), INT, EnumType(Colour), SortType(Node, 3), NoneType()]
 
 
-def extended(inner):
+def composite_types(inner):
     """Return a strategy for composite types."""
     few = st.sampled_from([BoolType(), EnumType(Colour), SortType(Node, 3)])
     return st.one_of(
@@ -85,7 +85,7 @@ def extended(inner):
     )
 
 
-TYPES = st.recursive(st.sampled_from(LEAVES), extended, max_leaves=5)
+TYPES = st.recursive(st.sampled_from(LEAVES), composite_types, max_leaves=5)
 
 
 def values(kind):
@@ -169,10 +169,10 @@ FORMS = [
 ]
 
 
-@pytest.mark.parametrize(("value", "kind", "ours", "itf"), FORMS)
-def test_every_kind_of_value_has_its_form(value, kind, ours, itf):
-    assert encode(value, kind) == ours
-    assert itf is None or encode(value, kind, itf=True) == itf
+@pytest.mark.parametrize(("value", "type_", "ours", "itf"), FORMS)
+def test_every_kind_of_value_has_its_form(value, type_, ours, itf):
+    assert encode(value, type_) == ours
+    assert itf is None or encode(value, type_, itf=True) == itf
 
 
 REFUSED = [
@@ -207,12 +207,12 @@ REFUSED = [
 ]
 
 
-@pytest.mark.parametrize(("data", "kind", "code", "named"), REFUSED)
-def test_invalid_data_is_refused_with_its_path(data, kind, code, named):
+@pytest.mark.parametrize(("data", "type_", "code", "expected_path"), REFUSED)
+def test_invalid_data_is_refused_with_its_path(data, type_, code, expected_path):
     with pytest.raises(CallError) as raised:
-        decode(data, kind, "x")
+        decode(data, type_, "x")
     assert raised.value.problem.code == code
-    assert named in raised.value.problem.what + raised.value.problem.why
+    assert expected_path in raised.value.problem.what + raised.value.problem.why
 
 
 @given(TYPES, st.recursive(st.none() | st.booleans() | st.integers() | st.text(max_size=3), lambda inner: (
@@ -232,6 +232,6 @@ def test_tags_of_a_union_differ_though_names_do_not():
     class Ask:
         other: bool
 
-    kind = UnionType((ASK, RecordType(Ask, (("other", BoolType()),))))
-    assert tags(kind) == ["Ask#1", "Ask#2"]
-    assert decode(encode(Ask(True), kind), kind) == Ask(True)
+    type_ = UnionType((ASK, RecordType(Ask, (("other", BoolType()),))))
+    assert tags(type_) == ["Ask#1", "Ask#2"]
+    assert decode(encode(Ask(True), type_), type_) == Ask(True)

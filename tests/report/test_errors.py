@@ -47,8 +47,8 @@ def test_carets_end_with_the_line():
 
 def test_of_a_very_long_line_the_part_around_the_place_is_shown(tmp_path):
     (tmp_path / "h.json").write_text("a" * 100_000 + "!" + "b" * 100_000)
-    shown = render_problem(Problem("x/y", "wrong", at=Location(str(tmp_path / "h.json"), 1, 100_001)))
-    source, carets = shown.splitlines()[3:5]
+    text = render_problem(Problem("x/y", "wrong", at=Location(str(tmp_path / "h.json"), 1, 100_001)))
+    source, carets = text.splitlines()[3:5]
     assert len(source) < 500
     assert source[carets.index("^")] == "!"
 
@@ -68,18 +68,18 @@ def test_colours_are_added_and_nothing_else():
 
 def codes() -> set[str]:
     """Every code in the source: the first argument of a SpecError or a CallError, the second of `read_text`."""
-    found = set()
+    codes = set()
     for file in [*(ROOT / "checker").rglob("*.py"), *(ROOT / "impl").rglob("*.py")]:
         for node in ast.walk(ast.parse(file.read_text())):
             if isinstance(node, ast.Call) and getattr(node.func, "id", "") in RAISERS and node.args:
-                found |= _texts(node.args[0])
+                codes |= _texts(node.args[0])
             elif isinstance(node, ast.Call) and getattr(node.func, "id", "") == "read_text":
-                found |= _texts(node.args[1])
+                codes |= _texts(node.args[1])
             elif file.parent.name == "lowering" and (code := _refusal(node)):
-                found.add(f"process/{code}")
+                codes.add(f"process/{code}")
             elif isinstance(node, ast.Constant) and re.search(r"/coroutines/|/tabulated_", file.as_posix()):
-                found |= set(re.findall(r"^[a-z]+/[a-z-]+$", str(node.value)))
-    return found
+                codes |= set(re.findall(r"^[a-z]+/[a-z-]+$", str(node.value)))
+    return codes
 
 
 def _refusal(node: ast.AST) -> str | None:
@@ -97,11 +97,11 @@ def _texts(node: ast.expr) -> set[str]:
 
 
 def test_every_code_is_documented_with_its_remedy():
-    listed = {each.code for each in list_explanations() if each.severity == "error"}
+    listed = {explanation.code for explanation in list_explanations() if explanation.severity == "error"}
     used = codes() | {"internal"}
     plain = {code for code in used if "*" not in code}
     patterns = [code.replace("*", "[a-z]+") for code in used if "*" in code]
-    made = {code for code in listed if any(re.fullmatch(pattern, code) for pattern in patterns)}
+    matched = {code for code in listed if any(re.fullmatch(pattern, code) for pattern in patterns)}
     assert sorted(plain - listed) == [], "codes that checker/result/codes.toml lacks"
-    assert sorted(listed - plain - made) == [], "codes that no longer exist"
+    assert sorted(listed - plain - matched) == [], "codes that no longer exist"
     assert all(any(re.fullmatch(p, code) for code in listed) for p in patterns)

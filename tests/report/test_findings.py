@@ -37,22 +37,22 @@ def test_sarif_conforms_to_the_published_schema():
 def test_sarif_points_at_lines():
     log = json.loads(sarif.render([BAD, GOOD]))
     (violated,) = log["runs"][0]["results"]
-    place = violated["locations"][0]["physicalLocation"]
-    assert place == {"artifactLocation": {"uri": "specs/lock.py"}, "region": {"startLine": 12}}
+    location = violated["locations"][0]["physicalLocation"]
+    assert location == {"artifactLocation": {"uri": "specs/lock.py"}, "region": {"startLine": 12}}
     assert (violated["level"], violated["kind"]) == ("error", "fail")
     rules = log["runs"][0]["tool"]["driver"]["rules"]
     assert [rule["id"] for rule in rules] == [rules[violated["ruleIndex"]]["id"]] == ["one_holder"]
 
 
 def test_braces_in_sarif_are_no_placeholders_and_brackets_no_links():
-    strange = Finding("s", "p", "error", "violated", "log = {0: [a](b)}")
-    (found,) = json.loads(sarif.render([strange]))["runs"][0]["results"]
-    assert found["message"]["text"] == "s: log = {{0: [a\\](b)}}"
+    unusual = Finding("s", "p", "error", "violated", "log = {0: [a](b)}")
+    (entry,) = json.loads(sarif.render([unusual]))["runs"][0]["results"]
+    assert entry["message"]["text"] == "s: log = {{0: [a\\](b)}}"
 
 
 def test_an_annotation_is_one_line_whatever_the_text_holds():
-    strange = Finding("a,b", "p:q", "error", "violated", "100 %\r\n::error::x", "a,b.py", 3)
-    text = github.render([strange, GOOD])
+    unusual = Finding("a,b", "p:q", "error", "violated", "100 %\r\n::error::x", "a,b.py", 3)
+    text = github.render([unusual, GOOD])
     assert text == "::error file=a%2Cb.py,line=3,title=a%2Cb%3A p%3Aq::100 %25%0D%0A::error::x\n"
 
 
@@ -61,10 +61,10 @@ def test_an_annotation_outside_the_checkout_names_no_file():
 
 
 def test_markdown_shows_the_text_of_users_as_it_is():
-    strange = Finding(
+    unusual = Finding(
         "s", "a|b", "error", "violated", "<b> @team #12\n*x* `y` https://a.b", details="```\n</details>"
     )
-    text = markdown.render([strange])
+    text = markdown.render([unusual])
     (row,) = [line for line in text.splitlines() if line.startswith("| ❌")]
     assert row.count("|") == 6
     assert not re.search(r"<b>|@team|#12\b|\*x|`|://a", row)

@@ -61,13 +61,13 @@ VALUES = [
 ]
 
 
-@pytest.mark.parametrize(("value", "kind"), VALUES)
-def test_every_option_of_a_union_is_a_class_for_python(value: object, kind: UnionType) -> None:
+@pytest.mark.parametrize(("value", "type_"), VALUES)
+def test_every_option_of_a_union_is_a_class_for_python(value: object, type_: UnionType) -> None:
     itf_py = pytest.importorskip("itf_py")
-    written = encode(value, kind, itf=True)
+    written = encode(value, type_, itf=True)
     read = itf_py.value_from_json(written)
     assert type(read).__name__ == written["tag"]
-    assert decode(json.loads(json.dumps(written)), kind) == value
+    assert decode(json.loads(json.dumps(written)), type_) == value
 
 
 @pytest.fixture(scope="module")
@@ -88,8 +88,10 @@ def test_python_reads_a_trace(trace: Path) -> None:
 def test_metadata_are_strings_except_for_the_index(trace: Path) -> None:
     """Typed readers accept nothing else."""
     data = json.loads(trace.read_text())
-    given = [data["#meta"], *(state["#meta"] for state in data["states"])]
-    assert all(isinstance(value, str) for about in given for name, value in about.items() if name != "index")
+    metadata = [data["#meta"], *(state["#meta"] for state in data["states"])]
+    assert all(
+        isinstance(value, str) for about in metadata for name, value in about.items() if name != "index"
+    )
 
 
 READER = """

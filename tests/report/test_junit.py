@@ -41,12 +41,12 @@ ELEMENTS: dict[str, tuple[set[str], set[str], set[str]]] = {
 def refusals(element: ET.Element) -> list[str]:
     """Return the schema violations that the plugin would reject."""
     may, must, within = ELEMENTS[element.tag]
-    found = [f"{element.tag} has {name}" for name in sorted(set(element.attrib) - may)]
-    found += [f"{element.tag} lacks {name}" for name in sorted(must - set(element.attrib))]
-    found += [f"{element.tag} holds {inner.tag}" for inner in element if inner.tag not in within]
+    problems = [f"{element.tag} has {name}" for name in sorted(set(element.attrib) - may)]
+    problems += [f"{element.tag} lacks {name}" for name in sorted(must - set(element.attrib))]
+    problems += [f"{element.tag} holds {inner.tag}" for inner in element if inner.tag not in within]
     if "time" in element.attrib and re.fullmatch(r"\d+(\.\d+)?", element.attrib["time"]) is None:
-        found.append(f"{element.tag} took {element.attrib['time']}")
-    return found + [refusal for inner in element for refusal in refusals(inner)]
+        problems.append(f"{element.tag} took {element.attrib['time']}")
+    return problems + [refusal for inner in element for refusal in refusals(inner)]
 
 
 def suites_of(result: Result, exit_code: int | None = None) -> ET.Element:
@@ -96,9 +96,9 @@ def test_one_violation_is_one_failure_and_nothing_else_is_red() -> None:
     }
     (suite,) = suites
     assert [suite.get(name) for name in ("failures", "errors", "skipped")] == ["1", "0", "3"]
-    said = str(cases["only_grows"][0].text)
-    assert said.startswith("not settled; unknown: a violation ended the search\n")
-    assert "--keep-going" in said
+    text = str(cases["only_grows"][0].text)
+    assert text.startswith("not settled; unknown: a violation ended the search\n")
+    assert "--keep-going" in text
 
 
 def test_without_a_violation_an_undecided_property_is_an_error() -> None:
@@ -143,12 +143,12 @@ def test_any_text_is_valid_xml() -> None:
     """The text has control characters, lone surrogates, a CDATA terminator, markup and other alphabets."""
     wild = "a\x00\x1b[31m\x85\ud800\ufffe ]]> <b> & \" ' é → 状態 𝛌"
     plain = "a??[31m??? ]]> <b> & \" ' é → 状態 𝛌"
-    found = counter(jump=5)
+    result = counter(jump=5)
     broken = tuple(
-        evolve(prop, doc=wild, why=(wild,), evidence=wild, hints=(wild,)) for prop in found.properties
+        evolve(prop, doc=wild, why=(wild,), evidence=wild, hints=(wild,)) for prop in result.properties
     )
     text = junit.render(
-        evolve(found, spec=wild, constants=(("name", wild),), properties=broken, warnings=(wild,))
+        evolve(result, spec=wild, constants=(("name", wild),), properties=broken, warnings=(wild,))
     )
     assert text.isascii()
     suites = ET.fromstring(text.encode())

@@ -31,7 +31,7 @@ STATE = RecordType(State, (("at", EnumType(Node)),))
 
 
 def draw(trace, width, **options):
-    return [each.text for each in lanes.draw(trace, width, **options)]
+    return [line.text for line in lanes.draw(trace, width, **options)]
 
 
 def trace(*events):
@@ -61,7 +61,7 @@ def test_arrows_lead_from_the_sender_to_the_receiver():
     ]
 
 
-def stated(*events):
+def trace_with_summaries(*events):
     """Like `trace`, with a summary of each node: its role, and a log that grows with each step."""
     plain = trace(*events)
     steps = tuple(
@@ -74,7 +74,7 @@ def stated(*events):
 
 
 def test_a_summary_of_the_node_stands_in_for_changes_that_cannot_be_shown():
-    assert draw(stated(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A), None), 80) == [
+    assert draw(trace_with_summaries(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A), None), 80) == [
         "   A   B   C                     A         B         C",
         "1  ●   │   │  starts   leader    [x]       [x]       [x]",
         "2  ○───┼──▶●  ask      follower  [x][x]    [x][x]    [x][x]",
@@ -83,14 +83,14 @@ def test_a_summary_of_the_node_stands_in_for_changes_that_cannot_be_shown():
 
 
 def test_with_less_room_only_the_node_of_the_step_shows_its_log():
-    assert draw(stated(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A)), 50)[1:] == [
+    assert draw(trace_with_summaries(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A)), 50)[1:] == [
         "1  ●   │   │  starts  leader [x]",
         "2  ○───┼──▶●  ask     follower [x][x]",
     ]
 
 
 def test_beside_changes_the_summary_is_verbose():
-    plain = stated(Event(Node.A, "acts"))
+    plain = trace_with_summaries(Event(Node.A, "acts"))
     changed = evolve(plain, steps=(plain.steps[0], evolve(plain.steps[1], state=State(Node.B))))
     assert draw(changed, 80)[1:] == ["1  ●   │   │  acts  at A -> B"]
     assert draw(changed, 80, verbose=True)[2:] == ["     leader [x]"]

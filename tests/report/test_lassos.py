@@ -88,9 +88,9 @@ def result(trace, kind="temporal", hints=()):
     )
 
 
-def story(trace, **given):
+def story(trace, **kwargs):
     """Return the lines of the report, starting at the counterexample."""
-    lines = render(result(trace), **given).splitlines()
+    lines = render(result(trace), **kwargs).splitlines()
     return lines[next(i for i, line in enumerate(lines) if "is violated: counterexample" in line) :]
 
 
@@ -163,7 +163,7 @@ def test_a_lasso_and_a_refinement_keep_the_width_of_the_report(width):
         assert [line for line in text.splitlines() if len(line) > width] == []
 
 
-def served(title, how, kind="weak fairness of deliver(m)"):
+def make_fairness(title, how, kind="weak fairness of deliver(m)"):
     """Return a fairness assumption for one value of a parameter."""
     return KeptAssumption(title, how, (), kind)
 
@@ -176,7 +176,7 @@ def reasons(fairness):
 
 
 NEVER = "not enabled in the whole loop"
-MANY = [served(f"weak fairness of deliver({m})", NEVER) for m in range(200)]
+MANY = [make_fairness(f"weak fairness of deliver({m})", NEVER) for m in range(200)]
 
 
 def test_assumptions_of_one_kind_that_are_satisfied_in_the_same_way_are_one_line():
@@ -185,8 +185,10 @@ def test_assumptions_of_one_kind_that_are_satisfied_in_the_same_way_are_one_line
 
 def test_an_assumption_that_differs_from_its_group_gets_its_own_line():
     """A group appears at the position of its first member."""
-    taken = served("weak fairness of deliver(200)", "taken at step 3")
-    other = [served(f"strong fairness of send({m})", NEVER, "strong fairness of send(m)") for m in range(5)]
+    taken = make_fairness("weak fairness of deliver(200)", "taken at step 3")
+    other = [
+        make_fairness(f"strong fairness of send({m})", NEVER, "strong fairness of send(m)") for m in range(5)
+    ]
     leave = KeptAssumption("weak fairness of leave", NEVER)
     assert reasons([MANY[0], taken, *MANY[1:], leave, *other]) == [
         f"weak fairness of deliver(m) for 200 of 201 values: {NEVER}",
@@ -200,7 +202,7 @@ def test_small_groups_and_ungrouped_assumptions_get_a_line_each():
     few = [f"weak fairness of deliver({m}): {NEVER}" for m in range(4)]
     assert reasons(MANY[:4]) == few
     unknown = [f"weak fairness of deliver({m}): {NEVER}" for m in range(20)]
-    assert reasons([attrs.evolve(one, kind="") for one in MANY[:20]]) == unknown
+    assert reasons([attrs.evolve(item, kind="") for item in MANY[:20]]) == unknown
 
 
 def test_json_has_every_assumption_on_its_own():
@@ -252,8 +254,8 @@ def test_a_refinement_shows_each_abstract_step_below_its_own(golden):
 def abstract_heads(trace, width):
     """Return the report's line for each abstract step."""
     lines = render(result(trace, "refinement"), width=width).splitlines()
-    told = [line.partition("│ ")[2].rstrip() for line in lines if "│ " in line]
-    return [text for text in told if text and not text.startswith(" ")]
+    labels = [line.partition("│ ")[2].rstrip() for line in lines if "│ " in line]
+    return [text for text in labels if text and not text.startswith(" ")]
 
 
 @pytest.mark.parametrize("width", [100, 140])
@@ -266,24 +268,24 @@ def test_each_step_is_shown_as_an_abstract_step_a_stutter_or_the_violation(width
     ]
 
 
-def alone(counterpart, **more):
+def single_state_trace(counterpart, **kwargs):
     """Return a trace of one state, which has this counterpart in the abstract model."""
     abstract = attrs.evolve(ABSTRACT, steps=ABSTRACT.steps[3:], counterparts=(counterpart,))
-    return attrs.evolve(REFUTED, steps=STEPS[:1], beside=abstract, **more)
+    return attrs.evolve(REFUTED, steps=STEPS[:1], beside=abstract, **kwargs)
 
 
 @pytest.mark.parametrize(
-    ("counterpart", "told"),
+    ("counterpart", "label"),
     [
         ("none", "no initial state of Turns"),
         ("initial", "Turns: an initial state"),
         ("state", "Turns: a state"),
     ],
 )
-def test_a_single_state_is_labelled_by_its_abstract_counterpart(counterpart, told):
+def test_a_single_state_is_labelled_by_its_abstract_counterpart(counterpart, label):
     """A lasso that stutters at once has a valid initial state. Only a state without a counterpart is the violation."""
-    for trace in (alone(counterpart), alone(counterpart, loop=0)):
-        assert abstract_heads(trace, 100) == [f"{told}: Held(turns=7)"]
+    for trace in (single_state_trace(counterpart), single_state_trace(counterpart, loop=0)):
+        assert abstract_heads(trace, 100) == [f"{label}: Held(turns=7)"]
         (prop,) = json.loads(as_json.render(result(trace, "refinement")))["properties"]
         (step,) = prop["trace"]["beside"]["steps"]
         assert step["counterpart"] == (None if counterpart == "none" else counterpart)
@@ -329,9 +331,9 @@ def test_a_trace_file_has_the_loop():
 
 def test_itf_has_the_loop_of_a_lasso_and_of_nothing_else():
     lasso, plain = result(GOES_ROUND), result(REFUTED)
-    found = json.loads(as_itf.render_trace(lasso, lasso.properties[0]))
-    assert found["loop"] == 1
-    without = [{k: v for k, v in state.items() if k != "#meta"} for state in found["states"]]
+    data = json.loads(as_itf.render_trace(lasso, lasso.properties[0]))
+    assert data["loop"] == 1
+    without = [{k: v for k, v in state.items() if k != "#meta"} for state in data["states"]]
     assert without[-1] == without[1]
     assert "loop" not in json.loads(as_itf.render_trace(plain, plain.properties[0]))
 

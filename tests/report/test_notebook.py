@@ -46,9 +46,9 @@ class Tags(HTMLParser):
         assert self.open.pop() == tag
 
 
-def read(shown: InNotebook) -> tuple[str, set[str]]:
+def read(display: InNotebook) -> tuple[str, set[str]]:
     tags = Tags()
-    text = html(shown)
+    text = html(display)
     tags.feed(text)
     assert tags.open == []
     return text, tags.seen
@@ -79,9 +79,9 @@ def test_no_text_of_a_spec_is_markup() -> None:
 
 
 def test_histories_traces_and_properties_are_shown() -> None:
-    judged = judge(HISTORY)
-    assert str(judged) == "3 operations on a register: violated: not linearizable"
-    assert "data:image/svg+xml" in read(judged)[0]
+    outcome = judge(HISTORY)
+    assert str(outcome) == "3 operations on a register: violated: not linearizable"
+    assert "data:image/svg+xml" in read(outcome)[0]
     prop = BROKEN["consistency"]
     assert prop.trace is not None
     assert str(prop.trace) == f"counterexample of {len(prop.trace.steps) - 1} steps"
@@ -91,9 +91,9 @@ def test_histories_traces_and_properties_are_shown() -> None:
 
 def test_a_difference_shows_both_versions_and_what_is_lost() -> None:
     old, new = (Version(cls.__name__, cls) for cls in (TwoPhaseCommit, TwoPhaseCommitUnilateralAbort))
-    found = compare_versions(old, new, ComparisonRequest(("rms=2",), ["consistency"]))
-    assert str(found).endswith("lost: consistency")
-    text, seen = read(found)
+    diff = compare_versions(old, new, ComparisonRequest(("rms=2",), ["consistency"]))
+    assert str(diff).endswith("lost: consistency")
+    text, seen = read(diff)
     assert {"table", "img"} <= seen
     assert text.count("consistency") > 1
 

@@ -35,14 +35,14 @@ START = State(phase=Map.fill(EVERY, Phase.WORKING), decision=None, heard=frozens
 def trace(*moves, kind="counterexample to induction"):
     """Return a trace. Each move is (name of the action or None, arguments, state)."""
     steps = [
-        Move(state=state, action=None if name is None else ACTIONS.index(name), arguments=given)
-        for name, given, state in moves
+        Move(state=state, action=None if name is None else ACTIONS.index(name), arguments=arguments)
+        for name, arguments, state in moves
     ]
     return trace_of(DECLARED, steps, kind)
 
 
-def judged(name, verdict, evidence, kind="always", **more):
-    return PropertyResult(name, kind, f"The meaning of {name}.", verdict, evidence, **more)
+def property_result(name, verdict, evidence, kind="always", **kwargs):
+    return PropertyResult(name, kind, f"The meaning of {name}.", verdict, evidence, **kwargs)
 
 
 def obligations(*conjuncts, solvers=(Z3,), actions=ACTIONS, **outcomes):
@@ -60,9 +60,9 @@ def obligations(*conjuncts, solvers=(Z3,), actions=ACTIONS, **outcomes):
     )
 
 
-def result(proof, *properties, **more):
+def result(proof, *properties, **kwargs):
     """Return a result whose verdict is that of its first property."""
-    given = {"verdict": properties[0].verdict, "stopped": None, "notes": (), **more}
+    defaults = {"verdict": properties[0].verdict, "stopped": None, "notes": (), **kwargs}
     return Result(
         spec="two-phase-commit",
         constants=(("rms", 2),),
@@ -74,7 +74,7 @@ def result(proof, *properties, **more):
         actions=(),
         bounds_reached=(),
         proof=attrs.evolve(proof, queries=19, memory_mib=123.4, seed=7, solvers=proof.solvers or (Z3,)),
-        **given,
+        **defaults,
     )
 
 
@@ -96,9 +96,9 @@ def proved():
     )
     return result(
         proof,
-        judged(SAFE, PROVED, "inductive together with 2 lemmas"),
-        judged(LEMMA, PROVED, "inductive", "lemma"),
-        judged("lemma_1", PROVED, "inductive", "lemma"),
+        property_result(SAFE, PROVED, "inductive together with 2 lemmas"),
+        property_result(LEMMA, PROVED, "inductive", "lemma"),
+        property_result("lemma_1", PROVED, "inductive", "lemma"),
     )
 
 
@@ -122,8 +122,8 @@ def missing_lemma():
     )
     return result(
         proof,
-        judged(SAFE, UNKNOWN, "not inductive: rm_learns_abort does not preserve it"),
-        judged(
+        property_result(SAFE, UNKNOWN, "not inductive: rm_learns_abort does not preserve it"),
+        property_result(
             "deadlock_freedom", UNKNOWN, "it was proved from an invariant that is not inductive", "deadlock"
         ),
     )
@@ -131,12 +131,12 @@ def missing_lemma():
 
 def real_bug(*, repeated):
     """Return a reachable counterexample to induction, which may or may not end the full trace."""
-    one = attrs.evolve(START, phase=START.phase.set(RM(1), Phase.ABORTED))
-    two = attrs.evolve(one, phase=one.phase.set(RM(2), Phase.COMMITTED))
-    steps = [("rm_chooses_to_abort", (RM(1),), one), ("rm_learns_commit", (RM(2),), two)]
-    other = attrs.evolve(one, sent=frozenset({Prepared(RM(1))}))
+    one_aborted = attrs.evolve(START, phase=START.phase.set(RM(1), Phase.ABORTED))
+    two = attrs.evolve(one_aborted, phase=one_aborted.phase.set(RM(2), Phase.COMMITTED))
+    steps = [("rm_chooses_to_abort", (RM(1),), one_aborted), ("rm_learns_commit", (RM(2),), two)]
+    other = attrs.evolve(one_aborted, sent=frozenset({Prepared(RM(1))}))
     pair = (
-        [(None, (), one), steps[1]]
+        [(None, (), one_aborted), steps[1]]
         if repeated
         else [(None, (), other), (*steps[1][:2], attrs.evolve(two, sent=other.sent))]
     )
@@ -154,27 +154,29 @@ def real_bug(*, repeated):
     )
     return result(
         proof,
-        judged(
+        property_result(
             SAFE,
             VIOLATED,
             "a counterexample of 2 steps",
             why=("true: s.phase[a] is Phase.COMMITTED",),
             trace=trace((None, (), START), *steps, kind="counterexample"),
         ),
-        judged(LEMMA, VIOLATED, "a counterexample of 1 step", "lemma"),
+        property_result(LEMMA, VIOLATED, "a counterexample of 1 step", "lemma"),
     )
 
 
 def timeout():
-    given = obligations(SAFE, tm_commits="unknown")
+    pending = obligations(SAFE, tm_commits="unknown")
     late = out_of_time(5)
-    given = tuple(attrs.evolve(each, reason=late) if each.outcome == "unknown" else each for each in given)
-    return result(Proof("induction", (), given), judged(SAFE, UNKNOWN, late), stopped=late)
+    pending = tuple(
+        attrs.evolve(move, reason=late) if move.outcome == "unknown" else move for move in pending
+    )
+    return result(Proof("induction", (), pending), property_result(SAFE, UNKNOWN, late), stopped=late)
 
 
 def bounded():
     proof = Proof("bmc", (), (Obligation(SAFE, "", "proved", 0.5, (Z3,)),), depth=7)
-    return result(proof, judged(SAFE, Verdict(Evidence.BOUNDED, 7), "no violation within 7 steps"))
+    return result(proof, property_result(SAFE, Verdict(Evidence.BOUNDED, 7), "no violation within 7 steps"))
 
 
 def bounds_left():
@@ -186,7 +188,7 @@ def bounds_left():
         bounds=("sent: at most 4 members, by rm_prepares", "term: 0 to 3, by ticks"),
     )
     return result(
-        proof, judged(SAFE, Verdict(Evidence.WITHIN_BOUNDS), "inductive over 2 steps, within bounds")
+        proof, property_result(SAFE, Verdict(Evidence.WITHIN_BOUNDS), "inductive over 2 steps, within bounds")
     )
 
 
@@ -197,7 +199,7 @@ def initial_state():
     proof = Proof("induction", (), (Obligation(SAFE, "", "refuted", 0.01, (Z3,)),), (failure,))
     return result(
         proof,
-        judged(
+        property_result(
             SAFE,
             VIOLATED,
             "a counterexample of 0 steps",
@@ -243,7 +245,7 @@ def test_text(name, golden):
 
 def test_short_text(golden):
     """The short report has at most one counterexample, but every limit."""
-    golden("report/proof/short.txt", "\n".join(render(each, verbose=False) for each in SHOWN.values()))
+    golden("report/proof/short.txt", "\n".join(render(case, verbose=False) for case in SHOWN.values()))
 
 
 @pytest.mark.parametrize("name", ["proved", "missing_lemma", "timeout"])
@@ -258,10 +260,10 @@ def test_junit(name, golden):
 
 @pytest.mark.parametrize("name", SHOWN)
 def test_proved_for_this_size_appears_only_with_that_verdict(name):
-    shown = SHOWN[name]
-    said = any(prop.verdict.evidence is Evidence.PROVED for prop in shown.properties)
-    forms = (render(shown), as_json.render(shown), junit.render(shown))
-    assert ["proved for" in form for form in forms] == [said] * 3
+    case = SHOWN[name]
+    is_proved = any(prop.verdict.evidence is Evidence.PROVED for prop in case.properties)
+    forms = (render(case), as_json.render(case), junit.render(case))
+    assert ["proved for" in form for form in forms] == [is_proved] * 3
 
 
 @pytest.mark.parametrize("name", SHOWN)
@@ -288,8 +290,8 @@ def test_a_proof_counts_no_states():
 def test_json_holds_every_obligation_whatever_the_text_leaves_out():
     data = json.loads(as_json.render(missing_lemma()))["proof"]
     assert len(data["obligations"]) == 2 * (1 + len(ACTIONS))
-    refuted = [each for each in data["obligations"] if each["outcome"] == "refuted"]
-    assert [(each["conjunct"], each["action"]) for each in refuted] == [(SAFE, "rm_learns_abort")]
+    refuted = [obligation for obligation in data["obligations"] if obligation["outcome"] == "refuted"]
+    assert [(item["conjunct"], item["action"]) for item in refuted] == [(SAFE, "rm_learns_abort")]
     assert data["obligations"][0]["action"] is None
     assert [step["action"] for step in data["failures"][0]["trace"]["steps"]] == [None, "rm_learns_abort"]
 
@@ -304,14 +306,14 @@ def test_junit_is_red_for_unproved_properties():
 
 
 def test_junit_shows_a_counterexample_to_a_conjunct_that_is_no_property():
-    shown = missing_lemma()
-    failure = attrs.evolve(shown.proof.failures[0], conjunct="well_defined")
+    case = missing_lemma()
+    failure = attrs.evolve(case.proof.failures[0], conjunct="well_defined")
     suite = ET.fromstring(
-        junit.render(attrs.evolve(shown, proof=attrs.evolve(shown.proof, failures=(failure,))))
+        junit.render(attrs.evolve(case, proof=attrs.evolve(case.proof, failures=(failure,))))
     )
-    told = suite.find("testsuite/system-out")
-    assert told is not None
-    assert "does not preserve well_defined" in told.text
+    output = suite.find("testsuite/system-out")
+    assert output is not None
+    assert "does not preserve well_defined" in output.text
 
 
 def test_a_single_solver_is_not_reported_as_agreeing():
@@ -325,22 +327,22 @@ def test_a_counterexample_to_induction_that_ends_the_full_trace_is_not_shown_twi
 
 
 def test_a_cell_is_as_bad_as_its_worst_obligation():
-    given = [Obligation("a", "x", outcome, 0.5) for outcome in ("proved", "refuted", "unknown", "proved")]
-    assert [(cells_of(given[:n])["a", "x"].outcome) for n in (1, 2, 3, 4)] == ["proved", *["refuted"] * 3]
-    assert cells_of([given[2], given[0]])["a", "x"].outcome == "unknown"
-    assert cells_of(given)["a", "x"].seconds == 2.0
+    pending = [Obligation("a", "x", outcome, 0.5) for outcome in ("proved", "refuted", "unknown", "proved")]
+    assert [(cells_of(pending[:n])["a", "x"].outcome) for n in (1, 2, 3, 4)] == ["proved", *["refuted"] * 3]
+    assert cells_of([pending[2], pending[0]])["a", "x"].outcome == "unknown"
+    assert cells_of(pending)["a", "x"].seconds == 2.0
 
 
-def drawn(part, width=100):
+def render_live(part, width=100):
     console = Console(width=width, file=open("/dev/null", "w"))  # noqa: SIM115
-    with console.capture() as shown:
+    with console.capture() as capture:
         console.print(part)
-    return shown.get()
+    return capture.get()
 
 
 def test_the_table_names_actions_where_they_fit_and_counts_them_where_they_do_not():
-    given = obligations(SAFE, LEMMA, rm_prepares="refuted")
-    wide, narrow = (drawn(obligations_table(given, "initial", width), width) for width in (140, 80))
+    pending = obligations(SAFE, LEMMA, rm_prepares="refuted")
+    wide, narrow = (render_live(obligations_table(pending, "initial", width), width) for width in (140, 80))
     assert "✗ 0.05" in wide
     assert "1 ✗" in narrow
     assert "7 ✓" in narrow
@@ -351,7 +353,7 @@ def test_the_table_names_actions_where_they_fit_and_counts_them_where_they_do_no
 def test_progress_shows_what_is_done_and_what_is_expected():
     some = obligations(SAFE, LEMMA, actions=("ticks",))[:2]
     progress = ProofProgress("induction", some, 1.0, (SAFE, LEMMA), ("", "ticks"), 50)
-    text = drawn(progress_view(progress, 3.2, width=100, height=20))
+    text = render_live(progress_view(progress, 3.2, width=100, height=20))
     assert text.split() == [
         "induction", "2", "of", "4", "obligations", "memory", "50", "MiB", "3", "s",
         "conjunct", "initial", "ticks", SAFE, "✓", "0.01", "✓", "0.02", LEMMA, "·", "·",
@@ -365,14 +367,14 @@ def test_progress_omits_proved_rows_if_there_are_too_many():
         Obligation(names[25], "", "unknown", 9.0),
     )
     progress = ProofProgress("induction", known, 1.0, tuple(names), ("",))
-    text = drawn(progress_view(progress, 1.0, width=100, height=20))
+    text = render_live(progress_view(progress, 1.0, width=100, height=20))
     assert "conjunct_24" not in text
     assert "conjunct_25" in text
     assert "25 more proved" in text
 
 
 def test_progress_without_obligations_says_what_is_being_done():
-    text = drawn(
+    text = render_live(
         progress_view(ProofProgress("looking for lemmas: 812 candidates", (), 0.0), 2.0, width=100, height=20)
     )
     assert "looking for lemmas: 812 candidates" in text

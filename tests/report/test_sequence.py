@@ -40,12 +40,14 @@ def run(*events: Event | None, lanes: tuple[Node, ...] = tuple(Node)) -> Run:
 
 
 def texts(svg: str) -> list[str]:
-    return ["".join(each.itertext()) for each in ET.fromstring(svg).iter("{http://www.w3.org/2000/svg}text")]
+    return [
+        "".join(element.itertext()) for element in ET.fromstring(svg).iter("{http://www.w3.org/2000/svg}text")
+    ]
 
 
 def test_a_step_has_the_same_label_in_both_formats() -> None:
-    told = run(Event(Node.A, "timeout"), Event(Node.B, "ask", Node.A, 1), None)
-    assert mermaid(told).splitlines() == [
+    result = run(Event(Node.A, "timeout"), Event(Node.B, "ask", Node.A, 1), None)
+    assert mermaid(result).splitlines() == [
         "---",
         'title: "a run: it fails"',
         "---",
@@ -57,7 +59,7 @@ def test_a_step_has_the_same_label_in_both_formats() -> None:
         "    Note over p0,p1: 3. acts(B)",
     ]
     assert {"timeout", "leader", "[c1 t1]"} <= set(
-        " ".join(texts(picture(told))).replace("c1 t1", "c1_t1").split()
+        " ".join(texts(picture(result))).replace("c1 t1", "c1_t1").split()
     ) | {"[c1 t1]"}
 
 
@@ -67,20 +69,22 @@ def test_an_arrow_begins_where_its_message_was_sent() -> None:
     for sent, rows in ((1, 2), (None, 0)):
         drawn = ET.fromstring(picture(run(*events[:2], evolve(events[2], sent=sent))))
         (arrow,) = (
-            each for each in drawn.iter("{http://www.w3.org/2000/svg}line") if each.get("class") == "arrow"
+            element
+            for element in drawn.iter("{http://www.w3.org/2000/svg}line")
+            if element.get("class") == "arrow"
         )
-        dots = [float(each.get("cy", 0)) for each in drawn.iter("{http://www.w3.org/2000/svg}circle")]
+        dots = [float(element.get("cy", 0)) for element in drawn.iter("{http://www.w3.org/2000/svg}circle")]
         assert float(arrow.get("y1", 0)) == dots[2 - rows]
 
 
 @pytest.mark.parametrize("lanes", [tuple(Node), ()])
 def test_no_text_of_a_spec_is_markup(lanes: tuple[Node, ...]) -> None:
-    told = run(Event(Node.A, NASTY), Event(Node.B, NASTY, Node.A), lanes=lanes)
-    told = Run(NASTY, evolve(told.trace, decisive=Decisive(1, "x", NASTY)))
-    drawn = ET.fromstring(picture(told))
+    result = run(Event(Node.A, NASTY), Event(Node.B, NASTY, Node.A), lanes=lanes)
+    result = Run(NASTY, evolve(result.trace, decisive=Decisive(1, "x", NASTY)))
+    drawn = ET.fromstring(picture(result))
     assert not list(drawn.iter("{http://www.w3.org/2000/svg}script"))
-    assert any("<script>" in text for text in texts(picture(told)))
-    _, _, _, *lines = mermaid(told).splitlines()
+    assert any("<script>" in text for text in texts(picture(result)))
+    _, _, _, *lines = mermaid(result).splitlines()
     for line in lines:
         assert not set(line.replace("<br/>", "").replace("->>", "").replace("#35;", "")) & set('<>"%{}`')
         assert " end " not in line
@@ -111,17 +115,17 @@ def test_mermaid_draws_every_text_as_it_is(chromium) -> None:  # noqa: F811
 
 
 def test_the_decisive_step_is_marked_in_both() -> None:
-    told = run(Event(Node.A, "errs"), Event(Node.B, "ends"))
-    late = Run("x", evolve(told.trace, decisive=Decisive(1, "raft", "raft waits")))
+    result = run(Event(Node.A, "errs"), Event(Node.B, "ends"))
+    late = Run("x", evolve(result.trace, decisive=Decisive(1, "raft", "raft waits")))
     assert "    Note over p0,p1: point of no return at step 1: raft waits" in mermaid(late)
     assert "point of no return at step 1: raft waits" in texts(picture(late))
 
 
 def test_a_model_without_lanes_has_one_for_all_steps() -> None:
-    told = run(None, None, lanes=())
-    assert mermaid(told).splitlines()[4:] == [
+    result = run(None, None, lanes=())
+    assert mermaid(result).splitlines()[4:] == [
         "    participant p0 as steps",
         "    Note over p0: 1. acts(B)",
         "    Note over p0: 2. acts(B)",
     ]
-    assert "acts(B)" in texts(picture(told))
+    assert "acts(B)" in texts(picture(result))

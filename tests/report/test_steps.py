@@ -190,7 +190,7 @@ class Voting(System[Voter]):
 def report(model: Model, width: int = 100, engine: str = "python") -> list[str]:
     """Return the lines of the violation, with the source text in place of each `file:line`."""
     prop = check_model(model, engine=engine, symmetry=False).violated[0]
-    lines = [each.text for each in violation_lines(prop, width)]
+    lines = [line.text for line in violation_lines(prop, width)]
     assert max(map(len, lines)) <= width
 
     def quote(match: re.Match[str]) -> str:
@@ -243,13 +243,15 @@ def test_coroutines_that_are_run_have_the_same_rows() -> None:
 @pytest.mark.parametrize("engine", ["python", "tables"])
 def test_a_step_that_only_reads_shows_its_statement_and_locals(engine: str) -> None:
     words = [text.split(maxsplit=1)[-1].split() for text in report(LostUpdate(), engine=engine)[1:3]]
-    assert [" ".join(each) for each in words] == ["old = count old = 0 # old = s.count"] * 2
+    assert [" ".join(word) for word in words] == ["old = count old = 0 # old = s.count"] * 2
 
 
 def test_watching_a_step_does_not_count_as_a_use_of_the_clock() -> None:
     result = check_model(Timed(), engine="asyncio")
     assert not declare_tabulated(Timed()).tabulation.tables.context.facts.clock_sites
-    assert [each.text for each in result.violated[0].trace.steps[-1].statements] == ["s.count = old + 1"]
+    assert [statement.text for statement in result.violated[0].trace.steps[-1].statements] == [
+        "s.count = old + 1"
+    ]
 
 
 def test_a_step_with_nothing_to_show_shares_a_row_and_keeps_its_number() -> None:
@@ -288,4 +290,4 @@ def test_many_processes_fit_a_narrow_terminal(width: int) -> None:
 def test_the_verbose_reason_is_the_whole_tree() -> None:
     (prop,) = check_model(Lock(), engine="python").violated
     assert len(reason_lines(prop, 100)) == 1
-    assert [each.text for each in violation_lines(prop, 100, verbose=True)][-3:] == list(prop.why)
+    assert [line.text for line in violation_lines(prop, 100, verbose=True)][-3:] == list(prop.why)

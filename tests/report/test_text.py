@@ -77,18 +77,18 @@ def test_no_verdict_is_a_bare_ok(counter, options):
     assert not re.search(r"\b(ok|passed|success)\b", text)
 
 
-def shown(found):
-    return [line.text for line in change_lines(found, 100, 0)]
+def format_changes(changes):
+    return [line.text for line in change_lines(changes, 100, 0)]
 
 
 def test_each_change_has_its_whole_path():
-    found = [
+    changes = [
         Change("nodes[n1].term", 1, 2),
         Change("nodes[n1].votes", frozenset(), frozenset({1})),
         Change("nodes[n2].term", 1, 3),
         Change("count", 0, 1),
     ]
-    assert shown(found) == [
+    assert format_changes(changes) == [
         "nodes[n1].term 1 -> 2",
         "nodes[n1].votes {} -> {1}",
         "nodes[n2].term 1 -> 3",
@@ -97,13 +97,13 @@ def test_each_change_has_its_whole_path():
 
 
 def test_sets_show_what_they_gain_and_lose():
-    assert shown(changes(frozenset({1, 2}), frozenset({2, 3}), "sent")) == ["sent - 1 + 3"]
+    assert format_changes(changes(frozenset({1, 2}), frozenset({2, 3}), "sent")) == ["sent - 1 + 3"]
 
 
 def test_a_sequence_shows_both_values():
-    assert shown(changes((1, 2), (1, 2, 3), "log")) == ["log (1, 2) -> (1, 2, 3)"]
-    assert shown(changes((), (1,), "log")) == ["log () -> (1,)"]
-    assert shown(changes(Map({1: (1,)}), Map({1: ()}), "log")) == ["log[1] (1,) -> ()"]
+    assert format_changes(changes((1, 2), (1, 2, 3), "log")) == ["log (1, 2) -> (1, 2, 3)"]
+    assert format_changes(changes((), (1,), "log")) == ["log () -> (1,)"]
+    assert format_changes(changes(Map({1: (1,)}), Map({1: ()}), "log")) == ["log[1] (1,) -> ()"]
 
 
 @pytest.mark.parametrize("width", [60, 70, 80])

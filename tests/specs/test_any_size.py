@@ -35,7 +35,7 @@ def specs(*, derived: bool = False) -> list[Any]:
 
     The prover works on a model that it derives from a cluster or from processes. Those are included only with `derived`.
     """
-    return [pytest.param(one, id=one["spec"]) for one in PROOFS if derived or not one.get("derived")]
+    return [pytest.param(entry, id=entry["spec"]) for entry in PROOFS if derived or not entry.get("derived")]
 
 
 @pytest.mark.parametrize("entry", specs(derived=True))
@@ -48,12 +48,12 @@ def test_a_proof_for_any_size_matches_the_manifest(entry: dict[str, Any]) -> Non
         deadlock=entry.get("deadlock", True),
     )
     assert result.proof is not None
-    judged = {one.name: str(one.verdict) for one in result.properties if one.kind != "sometimes"}
+    verdicts = {prop.name: str(prop.verdict) for prop in result.properties if prop.kind != "sometimes"}
     expected = {
-        name: "unknown" if name in entry.get("not_proved", {}) else "proved for any size" for name in judged
+        name: "unknown" if name in entry.get("not_proved", {}) else "proved for any size" for name in verdicts
     }
-    assert judged == expected
-    assert set(entry.get("not_proved", {})) <= set(judged)
+    assert verdicts == expected
+    assert set(entry.get("not_proved", {})) <= set(verdicts)
     assert [*result.proof.any_size, *result.proof.any_bound] == entry["any"]
     assert list(result.proof.provided) == entry.get("provided", [])
     assert bool(result.proof.bounds) == entry.get("bounds_left", False)
@@ -63,35 +63,37 @@ def test_a_proof_for_any_size_matches_the_manifest(entry: dict[str, Any]) -> Non
 
 
 @cache
-def prepared(spec: str) -> tuple[Claims, dict[tuple[str, str], frozenset[str]], tuple[str, ...]]:
+def prepare_proof(spec: str) -> tuple[Claims, dict[tuple[str, str], frozenset[str]], tuple[str, ...]]:
     """Return a spec's proof obligations, what each depends on at one size, and the conjuncts that are inductive there."""
     declaration = declare(find(spec)())
     refined = prepare_refinements(declaration, declaration.refinements)
-    selected = tuple(one for one in (*declaration.properties, *refined.added) if one.kind != "sometimes")
+    selected = tuple(prop for prop in (*declaration.properties, *refined.added) if prop.kind != "sometimes")
     request = ProofRequest(
         refined.declaration, selected, True, True, spec, ONE_SIZE, CheckOptions(), refined=refined
     )
     claims, _ = claims_of(request)
     _, attempt = attempt_proof(request, Session())
-    names = tuple(one for one in attempt.invariant if one not in claims.unsupported)
+    names = tuple(conjunct for conjunct in attempt.invariant if conjunct not in claims.unsupported)
     return claims, attempt.rests_on, names
 
 
 def goals_of(claims: Claims, names: tuple[str, ...]) -> list[str]:
     """Return the names that are not lemmas."""
-    return [one for one in names if one not in claims.predicates or claims.predicates[one].kind != "lemma"]
+    return [
+        name for name in names if name not in claims.predicates or claims.predicates[name].kind != "lemma"
+    ]
 
 
 @pytest.mark.parametrize("entry", specs())
 def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
     """The prover uses the effort limits of `quorate prove`, which bound the steps of each solver query."""
-    claims, guesses, names = prepared(entry["spec"])
+    claims, guesses, names = prepare_proof(entry["spec"])
     goals = goals_of(claims, names)
     for seed in SEEDS:
-        found = InductionProver(claims, Session(seed=seed), guesses=guesses).find_inductive_subset(
+        proof = InductionProver(claims, Session(seed=seed), guesses=guesses).find_inductive_subset(
             names, goals
         )
-        assert set(goals) - set(found.invariant) == set(), seed
+        assert set(goals) - set(proof.invariant) == set(), seed
 
 
 # -- lemmas are needed ------------------------------------------------------------------------------
@@ -106,14 +108,14 @@ RESTATED = {"voting": {"earlier_ballots_are_blocked"}}
 """Lemmas that restate another one for the solver.  Without them, the proof succeeds only with some seeds."""
 
 
-@pytest.mark.parametrize("entry", [one for one in specs() if one.id not in MINUTES])
+@pytest.mark.parametrize("entry", [spec for spec in specs() if spec.id not in MINUTES])
 def test_without_any_one_lemma_a_property_is_not_proved(entry: dict[str, Any]) -> None:
-    claims, guesses, names = prepared(entry["spec"])
+    claims, guesses, names = prepare_proof(entry["spec"])
     goals = goals_of(claims, names)
-    found = InductionProver(claims, Session(), guesses=guesses).find_inductive_subset(names, goals)
+    proof = InductionProver(claims, Session(), guesses=guesses).find_inductive_subset(names, goals)
     superfluous = set()
-    for lemma in set(found.invariant) - set(goals) - RESTATED.get(entry["spec"], set()):
-        rest = [one for one in names if one != lemma]
+    for lemma in set(proof.invariant) - set(goals) - RESTATED.get(entry["spec"], set()):
+        rest = [name for name in names if name != lemma]
         left = InductionProver(claims, Session(), (QUICK,), guesses).find_inductive_subset(rest, goals)
         if set(goals) <= set(left.invariant):
             superfluous.add(lemma)
@@ -149,13 +151,13 @@ A few names without use make a solver try them in every formula, and turn a frac
 
 def constants(claims: Claims, name: str, action: str) -> int:
     """Return the largest number of constants in a query about a conjunct and an action."""
-    asked = claims.initially(name) if action == INITIAL else claims.preserved(name, action)
-    most = 0
-    for claim in (case for whole in asked for case in whole.split()):
-        found = simplify((claim.violation,))
-        assert not any(isinstance(one, Quantified) and not one.every for one in found)
-        most = max(most, len(frozenset().union(*(one.free for one in found))))
-    return most
+    obligation = claims.initially(name) if action == INITIAL else claims.preserved(name, action)
+    peak = 0
+    for claim in (case for whole in obligation for case in whole.split()):
+        simplified = simplify((claim.violation,))
+        assert not any(isinstance(item, Quantified) and not item.every for item in simplified)
+        peak = max(peak, len(frozenset().union(*(item.free for item in simplified))))
+    return peak
 
 
 @pytest.mark.parametrize("entry", specs())
@@ -166,9 +168,9 @@ def test_queries_contain_no_unused_constants(entry: dict[str, Any]) -> None:
         refined.declaration, declaration.properties, True, True, "", ONE_SIZE, CheckOptions(), refined=refined
     )
     claims, _ = claims_of(request)
-    found = max(
+    largest = max(
         constants(claims, name, action)
         for name in (*claims.pre_state, WELL_DEFINED)
         for action in (INITIAL, *claims.actions)
     )
-    assert found == CONSTANTS[entry["spec"]]
+    assert largest == CONSTANTS[entry["spec"]]

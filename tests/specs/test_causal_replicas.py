@@ -27,7 +27,7 @@ V = Value(1)
 RANKS = {A: 0, B: 1, C: 2}
 
 
-def installed(me: Replica) -> Local:
+def boot_replica(me: Replica) -> Local:
     return evolve(MODEL.boot(me), rank=RANKS[me])
 
 
@@ -43,7 +43,7 @@ def write(me: Replica, local: Local, key: Key, value: Value | None) -> tuple[Loc
     return after, update
 
 
-def given(me: Replica, local: Local, *messages: tuple[Replica, Message]) -> Local:
+def deliver(me: Replica, local: Local, *messages: tuple[Replica, Message]) -> Local:
     """A replica after some messages have arrived."""
     for sender, message in messages:
         local, _ = MODEL.receive(me, local, sender, message)
@@ -60,47 +60,51 @@ def read(me: Replica, local: Local, key: Key) -> Value | None:
 
 def test_an_update_is_buffered_until_its_dependencies_arrive() -> None:
     """The whole chain of buffered updates is then applied in one step."""
-    _, question = write(A, installed(A), X, V)
-    b, answer = write(B, given(B, installed(B), (A, question)), Y, V)
-    b, more = write(B, b, Y, None)
-    waiting = given(C, installed(C), (B, more), (B, answer))
+    _, question = write(A, boot_replica(A), X, V)
+    b, answer = write(B, deliver(B, boot_replica(B), (A, question)), Y, V)
+    b, second = write(B, b, Y, None)
+    waiting = deliver(C, boot_replica(C), (B, second), (B, answer))
     assert (read(C, waiting, X), read(C, waiting, Y)) == (None, None)
     assert waiting.known[C] == Map({A: 0, B: 0, C: 0})
-    there = given(C, waiting, (A, question))
-    assert (read(C, there, X), read(C, there, Y)) == (V, None)
-    assert there.known[C] == b.known[B] == Map({A: 1, B: 2, C: 0})
+    receiver = deliver(C, waiting, (A, question))
+    assert (read(C, receiver, X), read(C, receiver, Y)) == (V, None)
+    assert receiver.known[C] == b.known[B] == Map({A: 1, B: 2, C: 0})
 
 
 def test_all_replicas_keep_the_same_one_of_two_concurrent_writes() -> None:
     """Both have the same number of predecessors, so the higher rank wins."""
-    a, one = write(A, installed(A), X, V)
-    b, other = write(B, installed(B), X, None)
-    found = [given(A, a, (B, other)), given(B, b, (A, one)), given(C, installed(C), (B, other), (A, one))]
-    assert [local.copies[X] for local in found] == [other] * 3
+    a, first = write(A, boot_replica(A), X, V)
+    b, other = write(B, boot_replica(B), X, None)
+    replicas = [
+        deliver(A, a, (B, other)),
+        deliver(B, b, (A, first)),
+        deliver(C, boot_replica(C), (B, other), (A, first)),
+    ]
+    assert [local.copies[X] for local in replicas] == [other] * 3
 
 
 def test_missed_updates_come_in_batches_from_any_replica_that_has_them() -> None:
     """Each progress message gets a limited number of writes per origin."""
-    a = installed(A)
+    a = boot_replica(A)
     updates = []
     for _ in range(5):
         a, update = write(A, a, X, V)
         updates.append((A, update))
-    b, c, rounds = given(B, installed(B), *updates), installed(C), 0
+    b, c, rounds = deliver(B, boot_replica(B), *updates), boot_replica(C), 0
     while c.known[C] != b.known[B]:
         _, sends = MODEL.receive(B, b, C, Progress(c.known[C]))
-        c = given(C, c, *[(B, send.message) for send in sends if isinstance(send, Send)])
+        c = deliver(C, c, *[(B, send.message) for send in sends if isinstance(send, Send)])
         rounds += 1
     assert rounds == 3
 
 
 def test_updates_and_tombstones_are_dropped_once_all_replicas_have_them() -> None:
     """They stay until every replica has acknowledged them."""
-    a, update = write(A, installed(A), X, None)
-    b = given(B, installed(B), (A, update))
-    told = (B, Progress(b.known[B]))
-    assert given(A, a, told).log[A, 1] == given(A, a, told).copies[X] == update
-    everybody = given(A, a, told, (C, Progress(b.known[B])))
+    a, update = write(A, boot_replica(A), X, None)
+    b = deliver(B, boot_replica(B), (A, update))
+    progress = (B, Progress(b.known[B]))
+    assert deliver(A, a, progress).log[A, 1] == deliver(A, a, progress).copies[X] == update
+    everybody = deliver(A, a, progress, (C, Progress(b.known[B])))
     assert everybody.log[A, 1] is None
     assert everybody.copies[X] is None
 
@@ -146,9 +150,11 @@ def test_a_long_run_converges_and_keeps_only_live_data() -> None:
         me = random.choice([A, B, C])
         step = model.timeout(me, nodes[me], Timer.GOSSIP)
         if moment < 1000 and random.random() < 0.5:
-            asked = model.request(me, nodes[me], Write(Key(random.randint(1, 50)), random.choice([V, None])))
-            assert asked is not None
-            step = asked
+            transition = model.request(
+                me, nodes[me], Write(Key(random.randint(1, 50)), random.choice([V, None]))
+            )
+            assert transition is not None
+            step = transition
         nodes[me], effects = step
         under_way += [
             (me, e) for e in effects if isinstance(e, Send) and (moment > 1000 or random.random() < 0.5)

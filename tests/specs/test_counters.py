@@ -94,21 +94,21 @@ def histories(so_far: tuple[Event, ...] = ()) -> Iterator[tuple[Event, ...]]:
     for c in CLIENTS:
         if (c, None) not in so_far:
             yield from histories((*so_far, (c, None)))
-        elif all(who != c or result is None for who, result in so_far):
+        elif all(client != c or result is None for client, result in so_far):
             for result in (1, 2, 3):
                 yield from histories((*so_far, (c, result)))
 
 
 def is_accepted(history: tuple[Event, ...]) -> bool:
     """True if the monitor still has a possible linearization at the end of the history."""
-    ways, waiting = Judge().nothing_called(CLIENTS, 0), frozenset[Client]()
+    candidates, waiting = Judge().nothing_called(CLIENTS, 0), frozenset[Client]()
     for c, result in history:
         if result is None:
             waiting = waiting | {c}
         else:
-            ways = Judge().after_return(ways, waiting, c, result)
+            candidates = Judge().after_return(candidates, waiting, c, result)
             waiting = waiting - {c}
-    return len(ways) > 0
+    return len(candidates) > 0
 
 
 def is_linearizable(history: tuple[Event, ...]) -> bool:
@@ -129,6 +129,6 @@ def is_linearizable(history: tuple[Event, ...]) -> bool:
 
 def test_the_monitor_agrees_with_the_definition_of_linearizability() -> None:
     """The test covers all histories of three clients."""
-    judged = {history: is_accepted(history) for history in histories()}
-    assert judged == {history: is_linearizable(history) for history in judged}
-    assert {True, False} == set(judged.values())
+    accepted = {history: is_accepted(history) for history in histories()}
+    assert accepted == {history: is_linearizable(history) for history in accepted}
+    assert {True, False} == set(accepted.values())

@@ -118,7 +118,7 @@ def test_a_one_page_spec_has_a_proof_for_any_size_or_an_obstacle():
 
 
 @pytest.mark.parametrize(
-    "entry", [each for each in OBSTACLES if "refused" in each], ids=lambda each: each["spec"]
+    "entry", [obstacle for obstacle in OBSTACLES if "refused" in obstacle], ids=lambda entry: entry["spec"]
 )
 def test_the_prover_refuses_a_spec_for_the_stated_reason(entry):
     with pytest.raises(SpecError, match=entry["refused"]):

@@ -27,7 +27,7 @@ A, B, C = Node(1), Node(2), Node(3)
 V = Value(1)
 
 
-def given(me: Node, local: Local, *messages: tuple[Node, Message]) -> Local:
+def deliver(me: Node, local: Local, *messages: tuple[Node, Message]) -> Local:
     """A node after some messages have arrived."""
     for sender, message in messages:
         local, _ = MODEL.receive(me, local, sender, message)
@@ -38,10 +38,10 @@ def primary(copy: Copy) -> Local:
     """Return a node that has started epoch 1, and that one peer has joined with the given copy."""
     caller, effects = MODEL.timeout(A, MODEL.boot(A), Timer.SUSPICION)
     assert {e.to for e in effects if isinstance(e, Send) and e.message == Call(1)} == {B, C}
-    return given(A, caller, (B, Join(1, copy)))
+    return deliver(A, caller, (B, Join(1, copy)))
 
 
-def asked(local: Local, command: Keep | Read) -> Local:
+def after_request(local: Local, command: Keep | Read) -> Local:
     step = MODEL.request(A, local, command)
     assert step is not None
     return step[0]
@@ -49,9 +49,9 @@ def asked(local: Local, command: Keep | Read) -> Local:
 
 def test_a_new_primary_continues_from_the_latest_copy() -> None:
     """Once a majority has joined, it stamps the copy with its own epoch."""
-    begun = primary(Copy(0, 3, V))
-    assert begun.members == {A, B}
-    assert begun.copy == Copy(1, 3, V)
+    started = primary(Copy(0, 3, V))
+    assert started.members == {A, B}
+    assert started.copy == Copy(1, 3, V)
 
 
 def test_a_node_joins_one_primary_per_epoch_and_ignores_older_epochs() -> None:
@@ -63,24 +63,24 @@ def test_a_node_joins_one_primary_per_epoch_and_ignores_older_epochs() -> None:
 
 def test_a_reply_waits_for_every_member_including_late_joiners() -> None:
     """A majority is enough to start an epoch, but not to answer a client."""
-    waits = given(A, asked(primary(Copy(0, 0, None)), Keep(V)), (C, Stored(1, 0)))
+    waits = deliver(A, after_request(primary(Copy(0, 0, None)), Keep(V)), (C, Stored(1, 0)))
     assert waits.members == {A, B, C}
     assert MODEL.request(A, waits, Read()) is None
     half, nothing = MODEL.receive(A, waits, B, Stored(1, 1))
     assert (half.asked, nothing) == (True, ())
-    done, effects = MODEL.receive(A, half, C, Stored(1, 1))
-    assert not done.asked
+    finished, effects = MODEL.receive(A, half, C, Stored(1, 1))
+    assert not finished.asked
     assert Reply(Copy(1, 1, V)) in effects
 
 
 def test_a_primary_that_suspects_a_member_starts_the_next_epoch() -> None:
     """It stops acting as the primary until a majority has joined."""
-    calls, _ = MODEL.timeout(A, asked(primary(Copy(0, 0, None)), Read()), Timer.SUSPICION)
+    calls, _ = MODEL.timeout(A, after_request(primary(Copy(0, 0, None)), Read()), Timer.SUSPICION)
     assert (calls.epoch, calls.members, calls.asked) == (2, frozenset({A}), False)
 
 
 def test_failover_is_safe_with_two_messages_in_flight() -> None:
     """An old primary can then get a late reply after the new one has answered clients."""
-    found = check(FailoverServers(max_in_flight=2, crashes=0), engine="native", deadlock=False)
-    assert found["no_stale_replies"].verdict.evidence is Evidence.WITHIN_BOUNDS
-    assert not found.violated
+    result = check(FailoverServers(max_in_flight=2, crashes=0), engine="native", deadlock=False)
+    assert result["no_stale_replies"].verdict.evidence is Evidence.WITHIN_BOUNDS
+    assert not result.violated

@@ -13,22 +13,22 @@ from checker.tools.assumptions.audit import Limits, audit
 from specs.availability.failure_detector import FailureDetector, PerfectFailureDetector
 
 
-def broken(model: Model[Any]) -> dict[str, set[str]]:
+def broken_by_assumption(model: Model[Any]) -> dict[str, set[str]]:
     """For each assumption, the properties that do not hold without it."""
-    found = audit(model, limits=Limits(engine="native", workers=1))
+    report = audit(model, limits=Limits(engine="native", workers=1))
     return {
         row.name: {cell.property for cell in row.cells if cell.verdict.evidence is Evidence.VIOLATED}
-        for row in found.rows
+        for row in report.rows
     }
 
 
 def test_each_guarantee_depends_on_the_documented_assumptions() -> None:
     """Accuracy needs a bound on delays, known or not. Completeness only needs time to advance."""
-    assert broken(FailureDetector()) == {
+    assert broken_by_assumption(FailureDetector()) == {
         "clocks_keep_ticking": {"strong_completeness", "eventual_strong_accuracy"},
         "the_network_settles": {"eventual_strong_accuracy"},
     }
-    perfect = broken(PerfectFailureDetector())
+    perfect = broken_by_assumption(PerfectFailureDetector())
     assert (perfect["synchronous"], perfect["timeout"]) == ({"strong_accuracy"}, {"strong_accuracy"})
 
 

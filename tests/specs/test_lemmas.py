@@ -195,12 +195,12 @@ def test_each_lemma_of_the_paxos_family_is_needed(lemma: str) -> None:
     assert declare(model).state.fault(state) is None
     assert false(model, state) - FOR_ANY_SIZE == {lemma}
     system = ReferenceSystem(declare(model))
-    found = {
+    pairs = {
         (system.action_names[index], name)
         for index, _, successor in system.successors(state)
         for name in false(model, successor) - {lemma, *FOR_ANY_SIZE}
     }
-    assert (action, broken) in found
+    assert (action, broken) in pairs
 
 
 def test_every_lemma_of_the_paxos_family_is_covered() -> None:

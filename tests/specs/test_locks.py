@@ -16,11 +16,11 @@ BOTH = frozenset({T1, T2})
 
 def history(text: str) -> History:
     """Parse a history. In `r1x w2y`, transaction 1 reads x, and then transaction 2 writes y."""
-    found = nothing_done(BOTH, frozenset({X, Y}))
-    for use, who, item in text.split():
+    state = nothing_done(BOTH, frozenset({X, Y}))
+    for use, client, item in text.split():
         operation = Operation({"x": X, "y": Y}[item], {"r": Use.READ, "w": Use.WRITE}[use])
-        found = found.after({"1": T1, "2": T2}[who], operation)
-    return found
+        state = state.after({"1": T1, "2": T2}[client], operation)
+    return state
 
 
 @pytest.mark.parametrize(
@@ -36,9 +36,9 @@ def history(text: str) -> History:
 )
 def test_a_history_is_classified_as_in_the_textbook(text: str, serialisable: bool, lost_update: bool) -> None:
     """Bernstein, Hadzilacos and Goodman 1987, chapter 2; Berenson and others 1995 for the anomalies."""
-    found = history(text)
-    assert serialisable == found.is_serialisable(BOTH)
-    assert lost_update == found.has_lost_update(BOTH)
+    events = history(text)
+    assert serialisable == events.is_serialisable(BOTH)
+    assert lost_update == events.has_lost_update(BOTH)
 
 
 def test_an_aborted_transaction_leaves_no_trace() -> None:

@@ -40,9 +40,9 @@ NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
 
 def entries() -> list[Entry]:
     """Every spec of the library."""
-    found, broken = library()
+    specs, broken = library()
     assert broken == []
-    return found
+    return specs
 
 
 def name_of(entry: dict[str, Any]) -> str:
@@ -63,8 +63,8 @@ def cases() -> Iterator[Any]:
 
 def run(engine: Engine, entry: dict[str, Any], *, symmetry: bool) -> Result:
     """Check one entry."""
-    found = next(spec for spec in entries() if spec.id == entry["spec"])
-    model = found.cls(**entry["constants"])
+    library_entry = next(spec for spec in entries() if spec.id == entry["spec"])
+    model = library_entry.cls(**entry["constants"])
     return check(model, engine=engine, properties=entry.get("properties"), symmetry=symmetry)
 
 
@@ -134,11 +134,11 @@ def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
 @pytest.mark.parametrize(("spec", "prop"), TOLD_APART.items())
 def test_only_a_per_member_property_rules_out_symmetry(spec: str, prop: str) -> None:
     """Without that property, symmetry reduction applies and represents all states."""
-    (entry,) = [one for one in MODELS if one["spec"] == spec and one["constants"] == {}]
-    (found,) = [one for one in entries() if one.id == spec]
-    others = [p.name for p in declare(found.cls()).properties]
+    (entry,) = [item for item in MODELS if item["spec"] == spec and item["constants"] == {}]
+    (library_entry,) = [item for item in entries() if item.id == spec]
+    others = [p.name for p in declare(library_entry.cls()).properties]
     assert prop not in others
-    result = check(found.cls(), engine="native", properties=others, symmetry=True)
+    result = check(library_entry.cls(), engine="native", properties=others, symmetry=True)
     assert result.symmetry is not None
     assert entry["distinct"] == result.states.represented
     assert result.states.distinct < entry["distinct"]

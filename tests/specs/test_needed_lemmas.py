@@ -23,11 +23,13 @@ from checker.result.proof import WELL_DEFINED
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 ELSEWHERE = {"raft", "perfect-failure-detector", "cas-counter", "tagged-counter", "linearizable-store"} | {
-    one["spec"] for one in MANIFEST["any_size"]
+    entry["spec"] for entry in MANIFEST["any_size"]
 }
 """Specs whose lemmas another test drops; those of `linearizable-store` are those of `sequential-store`."""
 FIRST = {
-    one["spec"]: one for one in reversed(MANIFEST["proof"]) if one["lemmas"] and one["spec"] not in ELSEWHERE
+    entry["spec"]: entry
+    for entry in reversed(MANIFEST["proof"])
+    if entry["lemmas"] and entry["spec"] not in ELSEWHERE
 }
 """The first instance of each spec."""
 FOR_REFINEMENTS = {"versioned-counter": ["siblings_are_concurrent"]}
@@ -49,9 +51,9 @@ def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
 @pytest.mark.parametrize(
     "entry",
     [
-        pytest.param(one, id=spec)
-        for spec, one in FIRST.items()
-        if spec not in MINUTES and "of" not in one  # the types of processes are not known without a search
+        pytest.param(entry, id=spec)
+        for spec, entry in FIRST.items()
+        if spec not in MINUTES and "of" not in entry  # the types of processes are not known without a search
     ],
 )
 def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
@@ -69,7 +71,7 @@ def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
         claims = sorted(inductor.unsat_cores().items(), key=lambda claim: len(claim[1]))
     superfluous = [
         lemma
-        for lemma in (one.name for one in declaration.lemmas)
+        for lemma in (lemma.name for lemma in declaration.lemmas)
         if not any(
             fails_without(theory, lemma, name, action)
             for (name, action), premises in claims

@@ -24,7 +24,7 @@ OBSTACLES: list[dict[str, Any]] = MANIFEST["no_proof"]
 
 
 @pytest.mark.parametrize(
-    "entry", [one for one in OBSTACLES if "conjuncts" in one], ids=lambda one: one["spec"]
+    "entry", [obstacle for obstacle in OBSTACLES if "conjuncts" in obstacle], ids=lambda entry: entry["spec"]
 )
 def test_an_action_breaks_induction_as_the_manifest_says(entry: dict[str, Any]) -> None:
     """All properties and lemmas are assumed before the step."""
@@ -39,7 +39,7 @@ def test_an_action_breaks_induction_as_the_manifest_says(entry: dict[str, Any]) 
 
 
 @pytest.mark.parametrize(
-    "entry", [one for one in OBSTACLES if "too_large" in one], ids=lambda one: one["spec"]
+    "entry", [obstacle for obstacle in OBSTACLES if "too_large" in obstacle], ids=lambda entry: entry["spec"]
 )
 def test_a_step_is_too_large_for_the_reason_in_the_manifest(entry: dict[str, Any]) -> None:
     program = compile_model(declare(find(entry["spec"])(**entry["constants"])))
@@ -53,12 +53,16 @@ def test_a_step_is_too_large_for_the_reason_in_the_manifest(entry: dict[str, Any
         encode_steps()
 
 
-@pytest.mark.parametrize("entry", [one for one in OBSTACLES if "like" in one], ids=lambda one: one["spec"])
+@pytest.mark.parametrize(
+    "entry", [obstacle for obstacle in OBSTACLES if "like" in obstacle], ids=lambda entry: entry["spec"]
+)
 def test_a_spec_inherits_its_obstacle(entry: dict[str, Any]) -> None:
     """It derives from a spec that has an entry of its own, and adds no lemma."""
     spec, other = find(entry["spec"]), find(entry["like"])
     assert issubclass(spec, other)
     assert any(
-        one["spec"] == entry["like"] and "like" not in one for one in (*OBSTACLES, *MANIFEST["any_size"])
+        item["spec"] == entry["like"] and "like" not in item for item in (*OBSTACLES, *MANIFEST["any_size"])
     )
-    assert [one.name for one in declare(spec()).lemmas] == [one.name for one in declare(other()).lemmas]
+    assert [lemma.name for lemma in declare(spec()).lemmas] == [
+        lemma.name for lemma in declare(other()).lemmas
+    ]

@@ -33,7 +33,7 @@ class MessagesGetLost(PaxosNodesReliable):
         return all_of()
 
 
-def said(*sent: OneA | OneB | TwoA | TwoB) -> State:
+def with_history(*sent: OneA | OneB | TwoA | TwoB) -> State:
     """Return the initial state, with these messages in its history."""
     owner = Map({0: ONE, 1: TWO})
     return evolve(MODEL.boots(frozenset(), Ownership(owner)), history=History(msgs=frozenset(sent)))
@@ -52,8 +52,8 @@ def test_with_reliable_delivery_a_value_is_chosen_and_learned() -> None:
 def test_without_fair_delivery_no_value_need_be_chosen() -> None:
     """The counterexample stutters with a message in flight."""
     model = MessagesGetLost(acceptors=2, max_in_flight=2, requests=1)
-    found = check(model, engine="python", properties=["a_value_is_eventually_chosen"])
-    (violated,) = found.violated
+    result = check(model, engine="python", properties=["a_value_is_eventually_chosen"])
+    (violated,) = result.violated
     assert violated.trace is not None
     assert violated.trace.stops
     assert violated.trace.steps[-1].state.in_flight.total() > 0
@@ -92,13 +92,13 @@ def test_a_promise_reports_the_last_vote_and_is_kept() -> None:
 
 def test_a_proposer_proposes_the_highest_vote_of_a_majority() -> None:
     """It proposes its own value only if no promise reports a vote."""
-    asking = evolve(ASKING, tried=1)
-    one, effects = MODEL.receive(ONE, asking, TWO, Promise(1, Vote(0, V2)))
+    proposer = evolve(ASKING, tried=1)
+    after_one, effects = MODEL.receive(ONE, proposer, TWO, Promise(1, Vote(0, V2)))
     assert effects == ()
-    _, effects = MODEL.receive(ONE, one, THREE, Promise(1, None))
+    _, effects = MODEL.receive(ONE, after_one, THREE, Promise(1, None))
     assert effects == tuple(Send(n, Accept(1, V2)) for n in (ONE, TWO, THREE))
-    one, _ = MODEL.receive(ONE, asking, TWO, Promise(1, None))
-    _, effects = MODEL.receive(ONE, one, THREE, Promise(1, None))
+    after_one, _ = MODEL.receive(ONE, proposer, TWO, Promise(1, None))
+    _, effects = MODEL.receive(ONE, after_one, THREE, Promise(1, None))
     assert effects == tuple(Send(n, Accept(1, V1)) for n in (ONE, TWO, THREE))
 
 
@@ -106,9 +106,9 @@ def test_a_proposer_learns_from_a_majority_of_votes_in_its_ballot() -> None:
     """A vote in an earlier ballot does not count."""
     proposing = evolve(ASKING, tried=1, proposed=V1)
     assert MODEL.receive(ONE, proposing, TWO, Accepted(0)) == (proposing, ())
-    one, _ = MODEL.receive(ONE, proposing, TWO, Accepted(1))
-    assert one.learned is None
-    both, _ = MODEL.receive(ONE, one, THREE, Accepted(1))
+    after_one, _ = MODEL.receive(ONE, proposing, TWO, Accepted(1))
+    assert after_one.learned is None
+    both, _ = MODEL.receive(ONE, after_one, THREE, Accepted(1))
     assert (both.learned, both.wants) == (V1, None)
 
 
@@ -131,19 +131,19 @@ def test_promised_voted_and_tried_survive_a_crash() -> None:
 
 
 def test_a_majority_in_one_ballot_chooses_a_value() -> None:
-    assert MODEL.chosen(said(TwoB(ONE, 0, V1), TwoB(TWO, 0, V1))) == frozenset({V1})
+    assert MODEL.chosen(with_history(TwoB(ONE, 0, V1), TwoB(TWO, 0, V1))) == frozenset({V1})
 
 
 def test_votes_of_different_ballots_or_values_choose_nothing() -> None:
     """A single vote chooses nothing either."""
-    assert MODEL.chosen(said(TwoB(ONE, 0, V1), TwoB(TWO, 1, V1))) == frozenset()
-    assert MODEL.chosen(said(TwoB(ONE, 0, V1), TwoB(TWO, 0, V2))) == frozenset()
-    assert MODEL.chosen(said(TwoB(ONE, 0, V1))) == frozenset()
+    assert MODEL.chosen(with_history(TwoB(ONE, 0, V1), TwoB(TWO, 1, V1))) == frozenset()
+    assert MODEL.chosen(with_history(TwoB(ONE, 0, V1), TwoB(TWO, 0, V2))) == frozenset()
+    assert MODEL.chosen(with_history(TwoB(ONE, 0, V1))) == frozenset()
 
 
 def test_two_majorities_for_two_values_break_agreement() -> None:
     """Two proposals in one ballot, and a vote that its acceptor has not recorded, also violate their invariants."""
     votes = [TwoB(ONE, 0, V1), TwoB(TWO, 0, V1), TwoB(TWO, 1, V2), TwoB(THREE, 1, V2)]
-    assert not MODEL.agreement(said(*votes))
-    assert not MODEL.one_proposal_per_ballot(said(TwoA(0, V1), TwoA(0, V2)))
-    assert not MODEL.last_vote_is_highest(said(TwoB(ONE, 0, V1)))
+    assert not MODEL.agreement(with_history(*votes))
+    assert not MODEL.one_proposal_per_ballot(with_history(TwoA(0, V1), TwoA(0, V2)))
+    assert not MODEL.last_vote_is_highest(with_history(TwoB(ONE, 0, V1)))

@@ -72,7 +72,7 @@ def original_of(entry: dict[str, Any]) -> str:
     """Return the id of the spec that an entry is a variant of, or the entry's own id."""
     spec = next(spec for spec in LIBRARY if spec.id == entry["spec"])
     original = spec.variant_of or spec.cls
-    return next(each.id for each in LIBRARY if each.cls is original)
+    return next(item.id for item in LIBRARY if item.cls is original)
 
 
 UNSAFE: list[dict[str, Any]] = [
@@ -93,10 +93,12 @@ def name_of(entry: dict[str, Any]) -> str:
 
 def instances(entries: list[dict[str, Any]]) -> list[Any]:
     """Entries as test parameters.  Raft's take minutes each and are left to tests/proofs/test_frames.py."""
-    return [pytest.param(one, id=name_of(one)) for one in entries if not one["spec"].startswith("raft")]
+    return [
+        pytest.param(entry, id=name_of(entry)) for entry in entries if not entry["spec"].startswith("raft")
+    ]
 
 
-def seeded() -> Iterator[Any]:
+def with_seeds() -> Iterator[Any]:
     """Yield each proof with several seeds, or with one if it is slow."""
     for entry in PROOFS:
         for seed in SEEDS[:1] if entry.get("slow") else SEEDS:
@@ -107,7 +109,7 @@ PARTS = {"as_transaction_commit": "as_transaction_commit.steps"}
 """Refinements of which a proof is about a part: the abstract model has fairness."""
 
 
-def proved_as(entry: dict[str, Any]) -> str:
+def reported_name(entry: dict[str, Any]) -> str:
     """Return the name under which a proof reports the property that an entry violates."""
     name: str = entry["property"]
     return PARTS.get(name, name)
@@ -116,7 +118,7 @@ def proved_as(entry: dict[str, Any]) -> str:
 # -- proved specs ---------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("entry", "seed"), list(seeded()))
+@pytest.mark.parametrize(("entry", "seed"), list(with_seeds()))
 def test_a_proof_matches_the_manifest(entry: dict[str, Any], seed: int) -> None:
     """For each seed, this compares the verdicts, the number of lemmas, and whether a step can leave the bounds."""
     options = {"deadlock": entry.get("deadlock", True), "timeout_s": entry.get("timeout_s")}
@@ -124,15 +126,15 @@ def test_a_proof_matches_the_manifest(entry: dict[str, Any], seed: int) -> None:
     proof = result.proof
     assert proof is not None
     instead = entry.get("not_proved", {})
-    judged = [prop for prop in result.properties if prop.kind != "sometimes"]
-    assert {prop.name: str(prop.verdict) for prop in judged} == {
-        prop.name: instead.get(prop.name, PROVED) for prop in judged
+    props = [prop for prop in result.properties if prop.kind != "sometimes"]
+    assert {prop.name: str(prop.verdict) for prop in props} == {
+        prop.name: instead.get(prop.name, PROVED) for prop in props
     }
-    assert set(instead) <= {prop.name for prop in judged}
-    lemmas = [prop for prop in judged if prop.kind == "lemma"]
+    assert set(instead) <= {prop.name for prop in props}
+    lemmas = [prop for prop in props if prop.kind == "lemma"]
     assert (len(lemmas), bool(proof.bounds)) == (entry["lemmas"], entry["bounds_left"])
-    assert {prop.name for prop in judged} - set(instead) <= set(proof.invariant)
-    assert [each.conjunct for each in proof.failures if each.conjunct not in instead] == []
+    assert {prop.name for prop in props} - set(instead) <= set(proof.invariant)
+    assert [failure.conjunct for failure in proof.failures if failure.conjunct not in instead] == []
     assert proof.seed == seed
 
 
@@ -140,7 +142,7 @@ def test_every_spec_with_lemmas_has_a_proof() -> None:
     """The manifest has a proof for each original with lemmas, and for each variant that adds its own."""
     generated = "roles_are_fixed"  # every system with roles has it
     lemmas = {
-        spec.id: {one.function for one in declare(spec.cls()).lemmas if one.name != generated}
+        spec.id: {lemma.function for lemma in declare(spec.cls()).lemmas if lemma.name != generated}
         for spec in LIBRARY
     }
     proved = {entry["spec"] for entry in (*PROOFS, *MANIFEST["any_size"])}
@@ -189,24 +191,24 @@ def test_without_any_one_lemma_the_proof_fails(model: Model[Any]) -> None:
     names = [*needed, *theory.step_properties, WELL_DEFINED]
     with InductionProver(theory, Session()) as inductor:
         everything = inductor.find_inductive_subset(names)
-        found = {
+        proofs = {
             dropped: inductor.find_inductive_subset([name for name in names if name != dropped])
             for dropped in needed
         }
     assert everything.invariant == names
-    assert all(done.undecided == {} for done in found.values())
-    follows = {name for name, done in found.items() if not done.failures}
+    assert all(proof.undecided == {} for proof in proofs.values())
+    follows = {name for name, proof in proofs.items() if not proof.failures}
     assert follows == FOLLOWS[type(model).__name__]
 
 
 # -- broken variants ------------------------------------------------------------------------------
 
 
-BEYOND = [one for one in BROKEN if one["steps"] > (10 if one.get("engine") == "native" else 20)]
+BEYOND = [entry for entry in BROKEN if entry["steps"] > (10 if entry.get("engine") == "native" else 20)]
 """Longer than bounded checking gets in minutes on any machine: every depth before has to be shown to be free of violations."""
-WITHIN = [one for one in BROKEN if one not in BEYOND]
+WITHIN = [entry for entry in BROKEN if entry not in BEYOND]
 """The variants of one protocol make nearly the same formulas, so each test below takes a fixed sample."""
-BY_INDUCTION = [one for one in UNSAFE if original_of(one) in NOT_UNROLLED - NOT_SOLVED][::3]
+BY_INDUCTION = [entry for entry in UNSAFE if original_of(entry) in NOT_UNROLLED - NOT_SOLVED][::3]
 MINUTES = {"two-phase-commit-sites-lose-patience", "causal-store-against-all"}
 """Left out: the solver needs minutes to find their counterexamples."""
 
@@ -220,7 +222,7 @@ def test_bounded_checking_finds_a_shortest_counterexample(entry: dict[str, Any])
     )
     (violated,) = result.violated
     assert violated.trace is not None
-    assert (violated.name, len(violated.trace.steps) - 1) == (proved_as(entry), steps)
+    assert (violated.name, len(violated.trace.steps) - 1) == (reported_name(entry), steps)
     assert violated.why
 
 
@@ -228,7 +230,7 @@ def test_bounded_checking_finds_a_shortest_counterexample(entry: dict[str, Any])
 def test_bounded_checking_reports_its_depth(entry: dict[str, Any]) -> None:
     """If the violation is deeper, the verdict claims no more than the depth that was searched."""
     result = prove(model_of(entry), method="bmc", depth=6, properties=[entry["property"]], deadlock=False)
-    assert str(result[proved_as(entry)].verdict) == "bounded to depth 6"
+    assert str(result[reported_name(entry)].verdict) == "bounded to depth 6"
     assert result.exit_code == 3
 
 
@@ -239,9 +241,9 @@ def test_no_violated_property_is_proved(entry: dict[str, Any]) -> None:
     The search for it is limited to 20 seconds, which on some machines is too short for the largest specs.
     """
     result = prove(model_of(entry), method="induction", properties=entry.get("properties"))
-    prop = result[proved_as(entry)]
+    prop = result[reported_name(entry)]
     assert result.proof is not None
-    assert proved_as(entry) not in result.proof.invariant
+    assert reported_name(entry) not in result.proof.invariant
     if entry.get("engine") == "native" and prop.verdict.evidence is Evidence.UNKNOWN:
         return
     assert (prop.verdict.evidence, result.exit_code) == (Evidence.VIOLATED, 1)
@@ -249,15 +251,17 @@ def test_no_violated_property_is_proved(entry: dict[str, Any]) -> None:
     assert len(prop.trace.steps) - 1 == entry["steps"]
 
 
-@pytest.mark.parametrize("entry", [one for one in BY_INDUCTION if one["spec"] not in MINUTES], ids=name_of)
+@pytest.mark.parametrize(
+    "entry", [entry for entry in BY_INDUCTION if entry["spec"] not in MINUTES], ids=name_of
+)
 def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any]) -> None:
     """Either the violated property is outside the largest inductive subset, or an action raises."""
     theory = Theory(compile_model(declare(model_of(entry))))
-    name = proved_as(entry)
+    name = reported_name(entry)
     assert name in {*theory.invariants, *theory.step_properties, DEADLOCK}
     with InductionProver(theory, Session(timeout_s=120)) as inductor:
-        found = inductor.find_inductive_subset(list(dict.fromkeys([*theory.invariants, name, WELL_DEFINED])))
-    assert not {name, WELL_DEFINED} <= set(found.invariant)
+        proof = inductor.find_inductive_subset(list(dict.fromkeys([*theory.invariants, name, WELL_DEFINED])))
+    assert not {name, WELL_DEFINED} <= set(proof.invariant)
 
 
 # -- subtly false properties ----------------------------------------------------------------------
@@ -321,6 +325,6 @@ def test_a_subtly_false_property_is_refuted_by_a_real_trace(model: Model[Any], n
     assert len(trace.steps) - 1 == steps
     assert result.proof is not None
     assert name not in result.proof.invariant
-    (failure,) = [each for each in result.proof.failures if each.conjunct == name]
+    (failure,) = [item for item in result.proof.failures if item.conjunct == name]
     assert failure.reachable is True
     assert failure.trace.steps[-1].action == trace.steps[-1].action

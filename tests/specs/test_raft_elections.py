@@ -18,18 +18,18 @@ LEADER = "a_leader_is_eventually_elected"
 ONE, TWO, THREE = Node(1), Node(2), Node(3)
 
 
-def elected(model: RaftElections) -> PropertyResult:
+def election_verdict(model: RaftElections) -> PropertyResult:
     """The verdict on whether a leader is elected."""
     return check(model, engine="python", properties=[LEADER])[LEADER]
 
 
 def lasso(model: RaftElections, name: str = LEADER) -> Trace:
     """The fair behaviour that violates a property."""
-    found = check(model, engine="python", properties=[name])[name]
-    assert found.verdict.evidence is Evidence.VIOLATED
-    assert found.trace is not None
-    assert found.trace.loop is not None
-    return found.trace
+    prop = check(model, engine="python", properties=[name])[name]
+    assert prop.verdict.evidence is Evidence.VIOLATED
+    assert prop.trace is not None
+    assert prop.trace.loop is not None
+    return prop.trace
 
 
 def loop_of(trace: Trace) -> list[State]:
@@ -84,7 +84,7 @@ class NothingIsTimely(RaftElections):
 
 def test_a_leader_is_elected_under_the_assumptions() -> None:
     """There is no fair lasso."""
-    assert elected(RaftElections(max_in_flight=3)).verdict.evidence is Evidence.WITHIN_BOUNDS
+    assert election_verdict(RaftElections(max_in_flight=3)).verdict.evidence is Evidence.WITHIN_BOUNDS
 
 
 def test_the_assumptions_are_satisfiable() -> None:
@@ -144,7 +144,7 @@ class AsItIs(RaftElections):
 AS_IT_IS, COUNTED_ANEW = AsItIs(), RaftElections()
 
 
-def counted(w: State) -> State:
+def canonicalise(w: State) -> State:
     """Return the canonical state: void messages are dropped, and terms are renumbered."""
     return COUNTED_ANEW.lowered(COUNTED_ANEW.tidied(w))
 
@@ -158,10 +158,10 @@ def successors(model: RaftElections, w: State) -> list[State]:
 
 def walks(seed: int) -> Iterator[tuple[State, State]]:
     """Yield the steps of a random walk with real term numbers, which keeps few messages in flight."""
-    chance = random.Random(seed)
+    rng = random.Random(seed)
     w = AS_IT_IS.boots(frozenset())
     for _ in range(40):
-        after = chance.choice([s for s in successors(AS_IT_IS, w) if s.in_flight.total() <= 7])
+        after = rng.choice([s for s in successors(AS_IT_IS, w) if s.in_flight.total() <= 7])
         yield w, after
         w = after
 
@@ -170,19 +170,19 @@ def walks(seed: int) -> Iterator[tuple[State, State]]:
 def test_renumbering_terms_preserves_the_steps(seed: int) -> None:
     """A state and its canonical state have the same successors, up to stuttering."""
     for w, _ in walks(seed):
-        here = counted(w)
-        expected = {counted(after) for after in successors(AS_IT_IS, w)}
-        assert set(successors(COUNTED_ANEW, here)) | {here} == expected | {here}
+        canonical = canonicalise(w)
+        expected = {canonicalise(after) for after in successors(AS_IT_IS, w)}
+        assert set(successors(COUNTED_ANEW, canonical)) | {canonical} == expected | {canonical}
 
 
 @pytest.mark.parametrize("seed", range(20))
 def test_renumbering_terms_preserves_leaders_and_candidates(seed: int) -> None:
     """The property's predicates have the same values, once void replies are dropped."""
     for w, _ in walks(seed):
-        here, tidy = counted(w), COUNTED_ANEW.tidied(w)
+        canonical, tidy = canonicalise(w), COUNTED_ANEW.tidied(w)
         for n in w.nodes:
-            assert COUNTED_ANEW.leads(here, n) == COUNTED_ANEW.leads(w, n)
-            assert COUNTED_ANEW.is_asking(here, n) == COUNTED_ANEW.is_asking(tidy, n)
+            assert COUNTED_ANEW.leads(canonical, n) == COUNTED_ANEW.leads(w, n)
+            assert COUNTED_ANEW.is_asking(canonical, n) == COUNTED_ANEW.is_asking(tidy, n)
 
 
 def test_a_void_message_stays_void() -> None:
@@ -206,13 +206,15 @@ def test_a_message_of_a_term_that_all_servers_have_left_is_refused() -> None:
     """It is renumbered to term 0, and the reply carries the receiver's term."""
     start = COUNTED_ANEW.boots(frozenset())
     assert {start.nodes[n].current_term for n in start.nodes} == {1}
-    asked = COUNTED_ANEW.timer_fires(start, ONE, Timer.ELECTION)
-    assert asked is not None
+    campaigning = COUNTED_ANEW.timer_fires(start, ONE, Timer.ELECTION)
+    assert campaigning is not None
     ahead = {TWO: 4, THREE: 3}
-    nodes = Map({n: evolve(s, current_term=ahead.get(n, s.current_term)) for n, s in asked.nodes.items()})
-    (stale,) = {p for p in asked.in_flight if p.to == TWO}
+    nodes = Map(
+        {n: evolve(s, current_term=ahead.get(n, s.current_term)) for n, s in campaigning.nodes.items()}
+    )
+    (stale,) = {p for p in campaigning.in_flight if p.to == TWO}
     left = COUNTED_ANEW.lowered(
-        evolve(asked, nodes=nodes.set(ONE, evolve(nodes[ONE], current_term=3)), in_flight=Bag([stale]))
+        evolve(campaigning, nodes=nodes.set(ONE, evolve(nodes[ONE], current_term=3)), in_flight=Bag([stale]))
     )
     (packet,) = set(left.in_flight)
     assert (packet.message.term, left.nodes[ONE].current_term, left.nodes[TWO].current_term) == (0, 1, 2)

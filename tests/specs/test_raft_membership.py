@@ -36,8 +36,8 @@ def leader(*log: tuple[int, object], commit: int, learner_has: int = 0) -> Serve
 
 def test_the_latest_configuration_applies_before_it_is_committed() -> None:
     """So a leader and its followers may use different configurations."""
-    alone = configuration({ONE})
-    assert MODEL.configuration(leader((1, FIRST), (2, alone), commit=1)) == alone
+    singleton = configuration({ONE})
+    assert MODEL.configuration(leader((1, FIRST), (2, singleton), commit=1)) == singleton
 
 
 def test_a_new_leader_changes_nothing_before_it_has_committed_an_entry() -> None:
@@ -78,12 +78,12 @@ def test_a_leader_that_is_removed_does_not_count_itself_and_steps_down() -> None
 
 def test_membership_and_snapshots_keep_their_properties_together() -> None:
     """Neither layer knows about the other."""
-    found = check(RaftWithSnapshots(nodes=2, max_term=1), engine="python")
-    assert all(one.holds for one in found.properties if one.kind not in ("sometimes", "deadlock"))
-    assert found["a_configuration_is_in_a_snapshot"].holds
+    result = check(RaftWithSnapshots(nodes=2, max_term=1), engine="python")
+    assert all(prop.holds for prop in result.properties if prop.kind not in ("sometimes", "deadlock"))
+    assert result["a_configuration_is_in_a_snapshot"].holds
 
 
 def test_a_snapshot_without_the_configuration_lets_a_learner_win() -> None:
     """The learner believes that it is a voter, and lacks entries that the only voter has committed."""
-    found = check(RaftWithoutMemory(), properties=["committed_entries_are_safe"], engine="python")
-    assert found["committed_entries_are_safe"].holds is False
+    result = check(RaftWithoutMemory(), properties=["committed_entries_are_safe"], engine="python")
+    assert result["committed_entries_are_safe"].holds is False

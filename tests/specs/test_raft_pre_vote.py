@@ -74,26 +74,26 @@ def test_only_the_broken_variant_adopts_the_term_of_a_pre_vote() -> None:
 
 def test_a_majority_of_pre_votes_starts_an_election_and_a_refusal_does_not() -> None:
     """The term increases only when the election starts."""
-    asking, effects = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
-    assert asking.current_term == 1
+    candidate, effects = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
+    assert candidate.current_term == 1
     assert effects == (Send(ONE, PreVote(2)), Send(THREE, PreVote(2)), SetTimer(Timer.ELECTION))
-    assert reply(asking, PreVoteReply(1, False)) == (asking, None)
-    elected, _ = reply(asking, PreVoteReply(2, True))
+    assert reply(candidate, PreVoteReply(1, False)) == (candidate, None)
+    elected, _ = reply(candidate, PreVoteReply(2, True))
     assert (elected.role, elected.current_term, elected.voted_for) == (Role.CANDIDATE, 2, TWO)
 
 
 def test_a_pre_vote_that_arrives_after_a_heartbeat_starts_no_election() -> None:
     """The heartbeat has ended the pre-vote round."""
-    asking, _ = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
-    following, _ = reply(asking, AppendEntries(1, 0, 0, (), 0))
+    candidate, _ = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
+    following, _ = reply(candidate, AppendEntries(1, 0, 0, (), 0))
     assert following.hears_leader
     assert reply(following, PreVoteReply(2, True)) == (following, None)
 
 
 def test_a_server_in_an_earlier_term_learns_of_the_later_one_by_a_refusal() -> None:
     """Otherwise two servers could refuse each other forever, one because of its log and one because of its term."""
-    asking, _ = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
-    after, _ = reply(asking, PreVoteReply(2, False))
+    candidate, _ = MODEL.timeout(TWO, WAITING, Timer.ELECTION)
+    after, _ = reply(candidate, PreVoteReply(2, False))
     assert (after.current_term, after.role) == (2, Role.FOLLOWER)
 
 
@@ -120,15 +120,15 @@ def test_a_leader_that_hears_a_majority_stays_the_leader() -> None:
 
 def test_a_pre_vote_request_does_not_count_towards_check_quorum() -> None:
     """A server that requests a pre-vote is not hearing the leader."""
-    asked, _ = reply(LEADING, PreVote(2))
-    assert MODEL.timeout(TWO, asked, Timer.ELECTION)[0].role is Role.FOLLOWER
+    receiver, _ = reply(LEADING, PreVote(2))
+    assert MODEL.timeout(TWO, receiver, Timer.ELECTION)[0].role is Role.FOLLOWER
 
 
 def test_a_single_server_elects_itself_and_stays_the_leader() -> None:
-    alone = RaftPreVote(nodes=1)
-    leader, _ = alone.timeout(ONE, alone.boot(ONE), Timer.ELECTION)
+    single_node = RaftPreVote(nodes=1)
+    leader, _ = single_node.timeout(ONE, single_node.boot(ONE), Timer.ELECTION)
     assert leader.role is Role.LEADER
-    assert alone.timeout(ONE, leader, Timer.ELECTION)[0].role is Role.LEADER
+    assert single_node.timeout(ONE, leader, Timer.ELECTION)[0].role is Role.LEADER
 
 
 def test_deposing_a_leader_that_is_heard_violates_stickiness() -> None:
@@ -148,11 +148,11 @@ def test_the_names_of_released_versions_build_the_same_servers_and_messages() ->
     """Their servers had no logs."""
     nobody: frozenset[Node] = frozenset()
     assert released.Server(1, None, released.Role.FOLLOWER, True, nobody) == HEARING
-    asking = released.Server(1, None, released.Role.PRE_CANDIDATE, False, frozenset({TWO}))
-    assert asking == MODEL.timeout(TWO, WAITING, Timer.ELECTION)[0]
+    candidate = released.Server(1, None, released.Role.PRE_CANDIDATE, False, frozenset({TWO}))
+    assert candidate == MODEL.timeout(TWO, WAITING, Timer.ELECTION)[0]
     assert released.RequestVote(2) == RequestVote(2, 0, 0)
     assert released.VoteReply is VoteReply
-    following, effects = MODEL.receive(TWO, asking, ONE, released.Heartbeat(1))
+    following, effects = MODEL.receive(TWO, candidate, ONE, released.Heartbeat(1))
     assert following == HEARING
     assert effects[0] == Send(ONE, released.HeartbeatReply(1))
     assert following.next_index == Map({ONE: 1, TWO: 1, THREE: 1})

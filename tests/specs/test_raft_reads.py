@@ -40,17 +40,17 @@ class Servers:
 
     def settle(self, cut_off: Node | None = None) -> int:
         """Deliver all messages except those of `cut_off`, and return the number of confirmation requests."""
-        asked = 0
+        requests = 0
         while self.under_way:
             sender, to, message = self.under_way.pop(0)
             if cut_off in (sender, to):
                 continue
-            asked += isinstance(message, Confirm)
+            requests += isinstance(message, Confirm)
             self.step(to, Receive(sender, message))
-        return asked
+        return requests
 
 
-def led(nodes: int = 3) -> tuple[Servers, Node]:
+def elect_leader(nodes: int = 3) -> tuple[Servers, Node]:
     """Return servers that have just elected a leader, and that leader."""
     servers = Servers(Running(nodes=nodes))
     leader = servers.nodes[0]
@@ -62,7 +62,7 @@ def led(nodes: int = 3) -> tuple[Servers, Node]:
 
 def test_one_round_answers_all_reads_that_wait() -> None:
     """The first read begins a round; those that come during it share the next."""
-    servers, leader = led()
+    servers, leader = elect_leader()
     servers.step(leader, Timeout(Timer.HEARTBEAT))
     servers.settle()
     for _ in range(100):
@@ -73,7 +73,7 @@ def test_one_round_answers_all_reads_that_wait() -> None:
 
 def test_a_read_waits_for_the_first_entry_of_a_leader() -> None:
     """It needs no write of a client."""
-    servers, leader = led()
+    servers, leader = elect_leader()
     servers.step(leader, Request(Read()))
     assert (servers.settle(), servers.answers) == (0, [])
     servers.step(leader, Timeout(Timer.HEARTBEAT))
@@ -83,7 +83,7 @@ def test_a_read_waits_for_the_first_entry_of_a_leader() -> None:
 
 def test_a_leader_repeats_its_confirmation_request_with_the_heartbeat() -> None:
     """So a read does not wait forever if the request was lost."""
-    servers, leader = led()
+    servers, leader = elect_leader()
     servers.step(leader, Timeout(Timer.HEARTBEAT))
     servers.settle()
     servers.step(leader, Request(Read()))
@@ -95,7 +95,7 @@ def test_a_leader_repeats_its_confirmation_request_with_the_heartbeat() -> None:
 
 def test_a_deposed_leader_drops_its_reads() -> None:
     """No server confirms it, and the reply to its next heartbeat makes it step down."""
-    servers, leader = led()
+    servers, leader = elect_leader()
     servers.step(leader, Timeout(Timer.HEARTBEAT))
     servers.settle()
     servers.step(servers.nodes[1], Timeout(Timer.ELECTION))
@@ -110,13 +110,13 @@ def test_a_deposed_leader_drops_its_reads() -> None:
 
 def test_a_single_server_answers_at_once() -> None:
     """It is a majority by itself."""
-    servers, leader = led(nodes=1)
+    servers, leader = elect_leader(nodes=1)
     servers.step(leader, Request(Read()))
     assert servers.answers == [ReadIndex(1, 1, 1)]
 
 
 def test_reads_and_snapshots_work_together() -> None:
     """Reads stay fresh, and some read is answered from a snapshot."""
-    found = check(RaftFresh(), engine="python")
-    assert found["reads_are_fresh"].holds
-    assert found["a_read_is_answered_from_a_snapshot"].holds
+    result = check(RaftFresh(), engine="python")
+    assert result["reads_are_fresh"].holds
+    assert result["a_read_is_answered_from_a_snapshot"].holds

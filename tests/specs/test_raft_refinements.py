@@ -18,7 +18,7 @@ class WithTwoEntries(RaftSnapshotsAsRaft):
 
 def test_a_snapshot_of_a_log_prefix_matches_no_message_of_raft() -> None:
     """With two entries in the log, a snapshot may carry one, whereas a plain Raft leader sends both."""
-    found = check(WithTwoEntries(), engine="native", properties=["as_raft"])["as_raft"]
-    assert found.holds is False
-    assert found.trace is not None
-    assert len(found.trace.steps) == 11
+    result = check(WithTwoEntries(), engine="native", properties=["as_raft"])["as_raft"]
+    assert result.holds is False
+    assert result.trace is not None
+    assert len(result.trace.steps) == 11

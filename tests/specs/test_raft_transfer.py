@@ -23,7 +23,7 @@ CANDIDATE = evolve(MODEL.boot(ONE), current_term=1, role=Role.CANDIDATE, log=(A,
 LEADER, ELECTED = MODEL.become_leader(ONE, CANDIDATE)
 
 
-def seeking() -> Transferring:
+def start_transfer() -> Transferring:
     """Return a leader that has started a transfer."""
     return MODEL.timeout(ONE, LEADER, Transfer.TRANSFER)[0]
 
@@ -37,18 +37,18 @@ def test_only_a_leader_sets_the_transfer_timer() -> None:
 def test_a_leader_accepts_no_request_during_a_transfer() -> None:
     """It accepts requests again when the transfer times out."""
     assert MODEL.request(ONE, LEADER, Command(1)) is not None
-    assert MODEL.request(ONE, seeking(), Command(1)) is None
-    again, effects = MODEL.timeout(ONE, seeking(), Transfer.PATIENCE)
+    assert MODEL.request(ONE, start_transfer(), Command(1)) is None
+    again, effects = MODEL.timeout(ONE, start_transfer(), Transfer.PATIENCE)
     assert (again, effects) == (LEADER, (SetTimer(Transfer.TRANSFER),))
 
 
 def test_the_first_follower_with_the_whole_log_gets_timeout_now() -> None:
     """A follower that lacks an entry does not get it, and neither does a second follower."""
-    behind, effects = MODEL.receive(ONE, seeking(), TWO, AppendReply(1, True, 0))
+    behind, effects = MODEL.receive(ONE, start_transfer(), TWO, AppendReply(1, True, 0))
     assert (behind.handover, effects) == (Handover.SEEKS, ())
-    told, effects = MODEL.receive(ONE, behind, THREE, AppendReply(1, True, 1))
-    assert (told.handover, effects) == (Handover.TOLD, (Send(THREE, TimeoutNow(1)),))
-    assert MODEL.receive(ONE, told, TWO, AppendReply(1, True, 1))[1] == ()
+    updated, effects = MODEL.receive(ONE, behind, THREE, AppendReply(1, True, 1))
+    assert (updated.handover, effects) == (Handover.TOLD, (Send(THREE, TimeoutNow(1)),))
+    assert MODEL.receive(ONE, updated, TWO, AppendReply(1, True, 1))[1] == ()
 
 
 def test_a_successor_stands_at_once_and_only_in_the_term_of_its_leader() -> None:
@@ -63,7 +63,7 @@ def test_a_successor_stands_at_once_and_only_in_the_term_of_its_leader() -> None
 
 def test_a_leader_that_has_handed_over_votes_for_its_successor() -> None:
     """It also cancels its transfer timers."""
-    after, effects = MODEL.receive(ONE, seeking(), TWO, RequestVote(2, 1, 1))
+    after, effects = MODEL.receive(ONE, start_transfer(), TWO, RequestVote(2, 1, 1))
     assert (after.role, after.handover, after.voted_for) == (Role.FOLLOWER, Handover.NONE, TWO)
     assert {CancelTimer(Transfer.TRANSFER), CancelTimer(Transfer.PATIENCE)} <= {*effects}
     assert Send(TWO, VoteReply(2, True)) in effects
@@ -110,8 +110,8 @@ def test_a_snapshot_counts_as_hearing_from_the_leader() -> None:
 
 def test_a_leader_without_a_majority_abandons_the_transfer() -> None:
     """It becomes a follower, and cancels its transfer timers."""
-    asking, _ = FULL.timeout(ONE, FULL.boot(ONE), Timer.ELECTION)
-    candidate, _ = FULL.receive(ONE, asking, TWO, PreVoteReply(1, True))
+    campaigning, _ = FULL.timeout(ONE, FULL.boot(ONE), Timer.ELECTION)
+    candidate, _ = FULL.receive(ONE, campaigning, TWO, PreVoteReply(1, True))
     leader, _ = FULL.receive(ONE, candidate, TWO, VoteReply(1, True))
     assert leader.role is Role.LEADER
     handing, _ = FULL.timeout(ONE, leader, Transfer.TRANSFER)

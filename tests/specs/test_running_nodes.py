@@ -140,16 +140,16 @@ class Simulation:
     def history(self) -> Any:
         """Return the operations on a store. A node's client continues as a new process if one is still pending."""
         events, current, process = [], dict.fromkeys(self.nodes, 0), {}
-        for kind, node, request in self.log:
+        for item, node, request in self.log:
             command = self.accepted[request]
-            if kind == "invoke":
+            if item == "invoke":
                 previous = current[node]
                 is_free = any(event["type"] == "ok" and event["id"] == previous for event in events)
                 process[request] = process[previous] if is_free else len(events)
                 current[node] = request
-            value = getattr(command, "value", self.answers[request] if kind == "ok" else None)
+            value = getattr(command, "value", self.answers[request] if item == "ok" else None)
             f = "write" if isinstance(command, Put) else "read"
-            event = {"process": process[request], "type": kind, "f": f, "key": command.key, "id": request}
+            event = {"process": process[request], "type": item, "f": f, "key": command.key, "id": request}
             events.append({**event, "value": value and value.decode()})
         parsed = [
             parse_event({k: v for k, v in event.items() if k != "id"}, Location("history", line), strict=True)
@@ -209,11 +209,11 @@ def test_a_write_once_register_keeps_its_first_value(seed: int) -> None:
         assert simulation.call(node, paxos.Get(simulation.new_id())) == chosen
     assert chosen in {put.value for put in simulation.accepted.values() if isinstance(put, paxos.Put)}
     is_known = False
-    for kind, _, request in simulation.log:
+    for event, _, request in simulation.log:
         answer = simulation.answers.get(request, chosen)
         may_be_unset = isinstance(simulation.accepted[request], paxos.Get) and not is_known
-        assert kind == "ok" or answer == chosen or (answer is None and may_be_unset)
-        is_known = is_known or (kind == "ok" and answer == chosen)
+        assert event == "ok" or answer == chosen or (answer is None and may_be_unset)
+        is_known = is_known or (event == "ok" and answer == chosen)
 
 
 def test_a_read_of_an_unset_register_writes_nothing() -> None:

@@ -45,34 +45,34 @@ class InOneStep(CheckAndRecoverSketch):
         return evolve(s, stage=s.stage.set(r, Stage.EXECUTED), effects=effects, noted=True)
 
 
-def violated(model: Model[object], *properties: str) -> set[str]:
+def violated_names(model: Model[object], *properties: str) -> set[str]:
     """The properties that are violated."""
     result = check(model, engine="python", properties=list(properties) or None)
-    return {found.name for found in result.properties if found.verdict.evidence.value == "violated"}
+    return {prop.name for prop in result.properties if prop.verdict.evidence.value == "violated"}
 
 
 def test_the_optimistic_lock_must_wait_or_compare_versions() -> None:
     """Either fix is enough. The sketch has neither."""
     promised = ("no_update_is_lost", "serializability")
-    assert violated(OptimisticLockSketch(), *promised) == set(promised)
-    assert violated(WaitsForTheLock(), *promised) == set()
-    assert violated(ComparesAtTheWrite(), *promised) == set()
+    assert violated_names(OptimisticLockSketch(), *promised) == set(promised)
+    assert violated_names(WaitsForTheLock(), *promised) == set()
+    assert violated_names(ComparesAtTheWrite(), *promised) == set()
 
 
 def test_the_sketch_is_correct_for_a_single_transaction() -> None:
     """So a single-threaded test would find nothing."""
-    assert violated(OptimisticLockSketch(transactions=1)) == set()
+    assert violated_names(OptimisticLockSketch(transactions=1)) == set()
 
 
 def test_an_operation_runs_once_if_its_effect_and_its_record_are_atomic() -> None:
     """This holds even if a crash or a duplicate request comes between the check and that step."""
-    assert violated(InOneStep(requests=2, crashes=2)) == set()
-    assert violated(CheckAndRecoverSketch()) == {"executed_at_most_once"}
+    assert violated_names(InOneStep(requests=2, crashes=2)) == set()
+    assert violated_names(CheckAndRecoverSketch()) == {"executed_at_most_once"}
 
 
 def test_neither_order_of_effect_and_record_is_correct() -> None:
     """Recording last can repeat the effect, and recording first can skip it. Both orders work without faults."""
-    assert violated(CheckAndRecoverSketch(requests=1)) == {"executed_at_most_once"}
-    assert violated(CheckAndRecoverSketchNotesFirst()) == {"replies_follow_execution"}
-    assert violated(CheckAndRecoverSketch(requests=1, crashes=0)) == set()
-    assert violated(CheckAndRecoverSketchNotesFirst(crashes=0)) == set()
+    assert violated_names(CheckAndRecoverSketch(requests=1)) == {"executed_at_most_once"}
+    assert violated_names(CheckAndRecoverSketchNotesFirst()) == {"replies_follow_execution"}
+    assert violated_names(CheckAndRecoverSketch(requests=1, crashes=0)) == set()
+    assert violated_names(CheckAndRecoverSketchNotesFirst(crashes=0)) == set()

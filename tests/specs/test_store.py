@@ -78,7 +78,7 @@ Fences = tuple[op.Fence, ...]
             lambda operation, fences: (attrs.evolve(operation, conditions=()), fences), id="no conditions"
         ),
         pytest.param(
-            lambda operation, fences: (operation, tuple(op.Fence(LOCK, each.token) for each in fences)),
+            lambda operation, fences: (operation, tuple(op.Fence(LOCK, fence.token) for fence in fences)),
             id="token of another lock",
         ),
     ],

@@ -12,9 +12,9 @@ ONE, TWO, THREE = Site(1), Site(2), Site(3)
 
 def test_each_property_depends_on_the_documented_assumptions() -> None:
     """Only AC3 survives a partition, and only AC5 needs failed sites to recover."""
-    found = audit(ThreePhaseCommit(sites=2), limits=Limits(engine="python"))
-    breaks: dict[str, set[str]] = {name: set() for name, _ in found.properties}
-    for row in found.rows:
+    report = audit(ThreePhaseCommit(sites=2), limits=Limits(engine="python"))
+    breaks: dict[str, set[str]] = {name: set() for name, _ in report.properties}
+    for row in report.rows:
         for cell in row.cells:
             if cell.verdict.evidence is Evidence.VIOLATED:
                 breaks[cell.property].add(row.name)

@@ -33,11 +33,11 @@ CRASHED = evolve(WORKING, log=Record.YES)
 COMMITTED, ABORTED = evolve(WORKING, log=Outcome.COMMIT), evolve(WORKING, log=Outcome.ABORT)
 
 
-def committable(*who: Site) -> Local:
-    return evolve(UNCERTAIN, committable=frozenset(who))
+def committable(*args: Site) -> Local:
+    return evolve(UNCERTAIN, committable=frozenset(args))
 
 
-def sent(step: Next) -> set[tuple[Site, Message]]:
+def sent_messages(step: Next) -> set[tuple[Site, Message]]:
     """What a step sends, and to whom."""
     return {(effect.to, effect.message) for effect in step[1] if isinstance(effect, Send)}
 
@@ -47,9 +47,9 @@ def sent(step: Next) -> set[tuple[Site, Message]]:
 
 def test_each_property_depends_on_the_documented_assumptions() -> None:
     """AC1 depends on timers, the network and the log. AC2 and AC3 depend only on the log."""
-    found = audit(ThreePhaseCommitSites(sites=2, crashes=1), limits=Limits(engine="python"))
-    breaks: dict[str, set[str]] = {name: set() for name, _ in found.properties}
-    for row in found.rows:
+    report = audit(ThreePhaseCommitSites(sites=2, crashes=1), limits=Limits(engine="python"))
+    breaks: dict[str, set[str]] = {name: set() for name, _ in report.properties}
+    for row in report.rows:
         for cell in row.cells:
             if cell.verdict.evidence is Evidence.VIOLATED:
                 breaks[cell.property].add(row.name)
@@ -69,9 +69,9 @@ class WaitsForTheLiving(ThreePhaseCommitSites):
 
 def test_recovery_from_a_total_failure_needs_its_own_rule() -> None:
     """With one crash fewer, some site always stays up and can decide."""
-    asked = ["ac5_everyone_decides"]
-    assert check(WaitsForTheLiving(sites=2, crashes=1), engine="python", properties=asked).exit_code == 0
-    assert check(WaitsForTheLiving(sites=2, crashes=2), engine="python", properties=asked).exit_code == 1
+    properties = ["ac5_everyone_decides"]
+    assert check(WaitsForTheLiving(sites=2, crashes=1), engine="python", properties=properties).exit_code == 0
+    assert check(WaitsForTheLiving(sites=2, crashes=2), engine="python", properties=properties).exit_code == 1
 
 
 # -- a site, as plain functions -------------------------------------------------------------------
@@ -79,19 +79,22 @@ def test_recovery_from_a_total_failure_needs_its_own_rule() -> None:
 
 def test_a_transaction_commits_in_three_phases() -> None:
     """The phases are the votes, PRE-COMMIT with its acknowledgements, and the decision."""
-    asked = MODEL.request(ONE, WORKING, (TWO, THREE))
-    assert asked is not None
-    assert sent(asked) == {(TWO, VoteReq(LINE)), (THREE, VoteReq(LINE))}
+    requested = MODEL.request(ONE, WORKING, (TWO, THREE))
+    assert requested is not None
+    assert sent_messages(requested) == {(TWO, VoteReq(LINE)), (THREE, VoteReq(LINE))}
     voted = MODEL.receive(TWO, WORKING, ONE, VoteReq(LINE))
-    assert (voted[0], sent(voted)) == (UNCERTAIN, {(ONE, HowFar.UNCERTAIN)})
-    one, _ = MODEL.receive(ONE, asked[0], TWO, HowFar.UNCERTAIN)
-    both = MODEL.receive(ONE, one, THREE, HowFar.UNCERTAIN)
-    assert sent(both) == {(TWO, PreCommit()), (THREE, PreCommit())}
-    assert sent(MODEL.receive(TWO, UNCERTAIN, ONE, PreCommit())) == {(ONE, HowFar.COMMITTABLE)}
-    one, effects = MODEL.receive(ONE, both[0], TWO, HowFar.COMMITTABLE)
+    assert (voted[0], sent_messages(voted)) == (UNCERTAIN, {(ONE, HowFar.UNCERTAIN)})
+    after_one, _ = MODEL.receive(ONE, requested[0], TWO, HowFar.UNCERTAIN)
+    both = MODEL.receive(ONE, after_one, THREE, HowFar.UNCERTAIN)
+    assert sent_messages(both) == {(TWO, PreCommit()), (THREE, PreCommit())}
+    assert sent_messages(MODEL.receive(TWO, UNCERTAIN, ONE, PreCommit())) == {(ONE, HowFar.COMMITTABLE)}
+    after_one, effects = MODEL.receive(ONE, both[0], TWO, HowFar.COMMITTABLE)
     assert effects == ()
-    done = MODEL.receive(ONE, one, THREE, HowFar.COMMITTABLE)
-    assert (done[0], sent(done)) == (COMMITTED, {(n, Decision(Outcome.COMMIT)) for n in (TWO, THREE)})
+    finished = MODEL.receive(ONE, after_one, THREE, HowFar.COMMITTABLE)
+    assert (finished[0], sent_messages(finished)) == (
+        COMMITTED,
+        {(n, Decision(Outcome.COMMIT)) for n in (TWO, THREE)},
+    )
 
 
 def test_a_site_that_times_out_before_it_votes_votes_no() -> None:
@@ -100,8 +103,11 @@ def test_a_site_that_times_out_before_it_votes_votes_no() -> None:
     assert aborted == ABORTED
     no = MODEL.receive(TWO, aborted, ONE, VoteReq(LINE))
     assert no == (ABORTED, (Send(ONE, Decision(Outcome.ABORT)),))
-    told = MODEL.receive(ONE, UNCERTAIN, TWO, Decision(Outcome.ABORT))
-    assert (told[0], sent(told)) == (ABORTED, {(n, Decision(Outcome.ABORT)) for n in (TWO, THREE)})
+    informed = MODEL.receive(ONE, UNCERTAIN, TWO, Decision(Outcome.ABORT))
+    assert (informed[0], sent_messages(informed)) == (
+        ABORTED,
+        {(n, Decision(Outcome.ABORT)) for n in (TWO, THREE)},
+    )
 
 
 def test_the_next_site_in_line_takes_over_and_the_others_wait_for_it() -> None:
@@ -109,10 +115,12 @@ def test_the_next_site_in_line_takes_over_and_the_others_wait_for_it() -> None:
     third, effects = MODEL.timeout(THREE, committable(THREE), Timer.PATIENCE)
     assert (third.line, effects) == ((TWO, THREE), (SetTimer(Timer.PATIENCE),))
     second = MODEL.timeout(TWO, UNCERTAIN, Timer.PATIENCE)
-    assert sent(second) == {(THREE, StateReq((TWO, THREE)))}
-    assert sent(MODEL.receive(THREE, third, TWO, StateReq((TWO, THREE)))) == {(TWO, HowFar.COMMITTABLE)}
+    assert sent_messages(second) == {(THREE, StateReq((TWO, THREE)))}
+    assert sent_messages(MODEL.receive(THREE, third, TWO, StateReq((TWO, THREE)))) == {
+        (TWO, HowFar.COMMITTABLE)
+    }
     second = MODEL.receive(TWO, second[0], THREE, HowFar.COMMITTABLE)
-    assert sent(second) == {(THREE, PreCommit())}
+    assert sent_messages(second) == {(THREE, PreCommit())}
     assert MODEL.receive(TWO, second[0], THREE, HowFar.COMMITTABLE)[0] == COMMITTED
 
 
@@ -135,8 +143,11 @@ def test_a_recovered_site_only_asks_for_the_decision() -> None:
     """It has forgotten that it was committable, so no other site relies on it."""
     left = MODEL.recover(TWO, committable(TWO))
     assert left == CRASHED
-    asks = MODEL.timeout(TWO, left, Timer.PATIENCE)
-    assert (asks[0], sent(asks)) == (CRASHED, {(ONE, DecisionReq()), (THREE, DecisionReq())})
+    timed_out = MODEL.timeout(TWO, left, Timer.PATIENCE)
+    assert (timed_out[0], sent_messages(timed_out)) == (
+        CRASHED,
+        {(ONE, DecisionReq()), (THREE, DecisionReq())},
+    )
     assert MODEL.receive(TWO, left, ONE, PreCommit()) == (left, (Send(ONE, HowFar.CRASHED),))
     assert MODEL.receive(TWO, left, THREE, Decision(Outcome.COMMIT))[0] == COMMITTED
 

@@ -125,9 +125,9 @@ def test_committing_needs_every_vote() -> None:
     assert MODEL.tm_commits(START) is None
     prepared = MODEL.rm_prepares(START, ONE)
     assert prepared is not None
-    heard = MODEL.tm_receives_prepared(prepared, ONE)
-    assert heard is not None
-    assert MODEL.tm_commits(heard) is None
+    received = MODEL.tm_receives_prepared(prepared, ONE)
+    assert received is not None
+    assert MODEL.tm_commits(received) is None
 
 
 def test_no_outcome_is_learned_before_the_decision() -> None:

@@ -33,9 +33,9 @@ PATIENCE = Timer.PATIENCE
 
 def test_each_property_depends_on_the_documented_assumptions() -> None:
     """AC1 to AC3 depend only on the log, and AC5 on all fairness. Cooperative termination needs no recovery."""
-    found = audit(TwoPhaseCommitSites(sites=2), limits=Limits(engine="python"))
-    breaks: dict[str, set[str]] = {name: set() for name, _ in found.properties}
-    for row in found.rows:
+    report = audit(TwoPhaseCommitSites(sites=2), limits=Limits(engine="python"))
+    breaks: dict[str, set[str]] = {name: set() for name, _ in report.properties}
+    for row in report.rows:
         for cell in row.cells:
             if cell.verdict.evidence is Evidence.VIOLATED:
                 breaks[cell.property].add(row.name)
@@ -48,10 +48,10 @@ def test_each_property_depends_on_the_documented_assumptions() -> None:
 
 
 def test_uncertain_sites_block_while_the_coordinator_is_down() -> None:
-    asked = ["ac5_everyone_decides", "only_uncertain_sites_block"]
-    found = check(TwoPhaseCommitSitesStayDown(), engine="native", properties=asked, keep_going=True)
-    assert found["only_uncertain_sites_block"].verdict.evidence is Evidence.WITHIN_BOUNDS
-    trace = found["ac5_everyone_decides"].trace
+    properties = ["ac5_everyone_decides", "only_uncertain_sites_block"]
+    result = check(TwoPhaseCommitSitesStayDown(), engine="native", properties=properties, keep_going=True)
+    assert result["only_uncertain_sites_block"].verdict.evidence is Evidence.WITHIN_BOUNDS
+    trace = result["ac5_everyone_decides"].trace
     assert trace is not None
     assert trace.loop is not None
     for step in trace.steps[trace.loop :]:
@@ -70,8 +70,8 @@ class NeverCommits(TwoPhaseCommitSites):
 
 def test_a_protocol_that_always_aborts_breaks_ac4_and_nothing_else() -> None:
     """AC1, AC2, AC3 and AC5 all hold if no site ever commits."""
-    found = check(NeverCommits(sites=2), engine="python", keep_going=True, deadlock=False)
-    broken = {prop.name for prop in found.violated if prop.kind != "sometimes"}
+    result = check(NeverCommits(sites=2), engine="python", keep_going=True, deadlock=False)
+    broken = {prop.name for prop in result.violated if prop.kind != "sometimes"}
     assert broken == {"ac4_all_yes_commits", "failure_free_commit_needs_no_inquiry"}
 
 
@@ -80,15 +80,15 @@ def test_a_protocol_that_always_aborts_breaks_ac4_and_nothing_else() -> None:
 
 def test_a_transaction_commits() -> None:
     """A client sends its request to the first site, the others vote, and the last vote triggers the decision."""
-    asked, effects = MODEL.request(ONE, WORKING, Transaction(1)) or (WORKING, ())
+    requested, effects = MODEL.request(ONE, WORKING, Transaction(1)) or (WORKING, ())
     assert set(effects) == {Send(TWO, VoteReq()), Send(THREE, VoteReq())}
     assert MODEL.receive(TWO, WORKING, ONE, VoteReq()) == (UNCERTAIN, (Send(ONE, Vote(yes=True)),))
-    one, effects = MODEL.receive(ONE, asked, TWO, Vote(yes=True))
-    assert (one, effects) == (evolve(asked, yes=frozenset({TWO})), ())
-    both, effects = MODEL.receive(ONE, one, THREE, Vote(yes=True))
+    after_one, effects = MODEL.receive(ONE, requested, TWO, Vote(yes=True))
+    assert (after_one, effects) == (evolve(requested, yes=frozenset({TWO})), ())
+    both, effects = MODEL.receive(ONE, after_one, THREE, Vote(yes=True))
     assert both == COMMITTED
-    told = {Send(TWO, Decision(Outcome.COMMIT)), Send(THREE, Decision(Outcome.COMMIT))}
-    assert set(effects) == {CancelTimer(PATIENCE), *told}
+    decisions = {Send(TWO, Decision(Outcome.COMMIT)), Send(THREE, Decision(Outcome.COMMIT))}
+    assert set(effects) == {CancelTimer(PATIENCE), *decisions}
 
 
 def test_cooperative_termination() -> None:

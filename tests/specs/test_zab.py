@@ -73,7 +73,7 @@ def test_an_epoch_is_established_when_a_quorum_has_its_history() -> None:
 
 def test_a_transaction_is_committed_when_a_quorum_has_stored_it() -> None:
     """Step l.3.3."""
-    asked = MODEL.request(ONE, ESTABLISHED, Value(1))
-    assert asked is not None
-    assert heard(asked[0], (TWO, Ack(4, 1)))[1] == []
-    assert heard(asked[0], (TWO, Ack(4, 1)), (THREE, Ack(4, 1)))[1] == to_both(Commit(4, 1))
+    requested = MODEL.request(ONE, ESTABLISHED, Value(1))
+    assert requested is not None
+    assert heard(requested[0], (TWO, Ack(4, 1)))[1] == []
+    assert heard(requested[0], (TWO, Ack(4, 1)), (THREE, Ack(4, 1)))[1] == to_both(Commit(4, 1))

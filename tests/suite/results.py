@@ -66,11 +66,11 @@ def read_results(file: Path) -> list[Result]:
 
 def amortise(results: list[Result]) -> dict[str, float]:
     """Return durations in which the tests of a file share the cost of its fixtures, whichever ran first."""
-    files = {each.test: each.test.partition("::")[0] for each in results}
+    files = {outcome.test: outcome.test.partition("::")[0] for outcome in results}
     tests, fixtures = Counter(files.values()), Counter()
-    for each in results:
-        fixtures[files[each.test]] += each.fixture_seconds / tests[files[each.test]]
-    return {each.test: each.seconds + fixtures[files[each.test]] for each in results}
+    for result in results:
+        fixtures[files[result.test]] += result.fixture_seconds / tests[files[result.test]]
+    return {outcome.test: outcome.seconds + fixtures[files[outcome.test]] for outcome in results}
 
 
 class Recorder:
@@ -92,8 +92,8 @@ class Recorder:
             self.results = read_results(self.file)
 
     def find_passed(self) -> dict[str, Result]:
-        latest = {each.test: each for each in self.results}
-        return {test: each for test, each in latest.items() if each.passed}
+        latest = {result.test: result for result in self.results}
+        return {test: entry for test, entry in latest.items() if entry.passed}
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]):
@@ -127,8 +127,8 @@ class Recorder:
         if report.when != "teardown":
             return
         reports = self.reports.pop(report.nodeid)
-        seconds = {each.when: each.duration for each in reports}
-        passed = "call" in seconds and all(each.passed for each in reports)
+        seconds = {result.when: result.duration for result in reports}
+        passed = "call" in seconds and all(result.passed for result in reports)
         self.record(Result(report.nodeid, passed, seconds.pop("call", 0), sum(seconds.values())))
         if report.failed:  # pytest blames a file's last test for a shared fixture, even if it does not use it
             for test in self.find_passed():
@@ -168,7 +168,7 @@ class Recorder:
     def format_verdict(self, *, is_collected: bool) -> list[str]:
         if not is_collected:
             return ["FAIL: the tests could not be collected, or were interrupted"]
-        passed, records = self.find_passed(), Counter(each.test for each in self.results)
+        passed, records = self.find_passed(), Counter(result.test for result in self.results)
         retried = [test for test in self.selected if test in passed and records[test] > 2]
         left, total = [test for test in self.selected if test not in passed], len(self.selected)
         return [
@@ -182,5 +182,5 @@ class Recorder:
 
 
 def _format_tests(title: str, tests: list[str]) -> list[str]:
-    shown = [*tests[:SHOWN], "..."] if len(tests) > SHOWN else tests
-    return [f"{title} ({len(tests):,}):", *(f"  {test}" for test in shown)] if tests else []
+    listed = [*tests[:SHOWN], "..."] if len(tests) > SHOWN else tests
+    return [f"{title} ({len(tests):,}):", *(f"  {test}" for test in listed)] if tests else []

@@ -83,16 +83,16 @@ def run_pytest(
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
 
-def selected(folder: Path, *options: str) -> list[str]:
+def list_selected(folder: Path, *options: str) -> list[str]:
     lines = run_pytest(folder, TIERS, "--collect-only", *options, required="*[long]").stdout.splitlines()
     return [line.partition("::test_")[2] for line in lines if "::" in line]
 
 
 def test_every_test_is_in_one_tier_and_one_shard(tmp_path: Path) -> None:
-    assert selected(tmp_path) == ["new", "sized[short]"]
-    assert selected(tmp_path, "-m", "slow") == ["tool", "sized[cheapest]", "sized[long]"]
-    assert selected(tmp_path, "-m", "full", "--shard", "1/2") == ["sized[long too]"]
-    assert selected(tmp_path, "-m", "full", "--shard", "2/2") == ["sized[second]", "sized[new]"]
+    assert list_selected(tmp_path) == ["new", "sized[short]"]
+    assert list_selected(tmp_path, "-m", "slow") == ["tool", "sized[cheapest]", "sized[long]"]
+    assert list_selected(tmp_path, "-m", "full", "--shard", "1/2") == ["sized[long too]"]
+    assert list_selected(tmp_path, "-m", "full", "--shard", "2/2") == ["sized[second]", "sized[new]"]
 
 
 @pytest.mark.parametrize("count", [1, 2, 8, 300])
@@ -114,15 +114,15 @@ def test_shards_are_a_balanced_partition(count: int) -> None:
     ids=["shard", "verdict", "renamed test", "marker"],
 )
 def test_a_mistake_is_refused(source: str, option: str, message: str, tmp_path: Path) -> None:
-    done = run_pytest(tmp_path, source, option, required="test_size")
-    assert done.returncode == pytest.ExitCode.USAGE_ERROR
-    assert message in done.stderr
+    result = run_pytest(tmp_path, source, option, required="test_size")
+    assert result.returncode == pytest.ExitCode.USAGE_ERROR
+    assert message in result.stderr
 
 
 def test_a_run_resumes_until_every_test_has_passed(tmp_path: Path) -> None:
     def run(*options: str) -> tuple[int, str]:
-        done = run_pytest(tmp_path, OUTCOMES, "--results=results.jsonl", *options)
-        return done.returncode, done.stdout
+        result = run_pytest(tmp_path, OUTCOMES, "--results=results.jsonl", *options)
+        return result.returncode, result.stdout
 
     run()
     with (tmp_path / "results.jsonl").open("a") as file:
@@ -152,9 +152,9 @@ def test_batches_pass_only_if_every_test_has_passed(body: str, code: int, tmp_pa
     other.parent.mkdir(parents=True)
     other.write_text("import sys\ndef test_is_alone(): assert 'tests.test_sample' not in sys.modules")
     source = f"import os\ndef test_it(): {body}\ndef test_unselected(): assert False"
-    done = run_pytest(tmp_path, source, "--batches", "--results=results.jsonl", "-k", "not unselected")
-    assert done.returncode == code
-    assert ("FAIL: 1 of 2" if code else "PASS: all 2") in done.stdout
+    result = run_pytest(tmp_path, source, "--batches", "--results=results.jsonl", "-k", "not unselected")
+    assert result.returncode == code
+    assert ("FAIL: 1 of 2" if code else "PASS: all 2") in result.stdout
 
 
 def test_resuming_does_not_hide_a_failing_shared_fixture(tmp_path: Path) -> None:

@@ -71,9 +71,9 @@ def find_required(tests: list[str]) -> tuple[set[str], list[str]]:
     for patterns in tomllib.loads(REQUIRED.read_text("utf-8")).values():
         for pattern in patterns:
             regex = re.compile(re.escape(f"tests/{pattern}").replace(r"\*", ".*") + r"($|::|\[)")
-            found = set(filter(regex.match, by_file[f"tests/{pattern.partition('::')[0]}"]))
-            required |= found
-            if not found:
+            matches = set(filter(regex.match, by_file[f"tests/{pattern.partition('::')[0]}"]))
+            required |= matches
+            if not matches:
                 unmatched.append(pattern)
     return required, unmatched
 

@@ -115,7 +115,7 @@ def test_the_first_lectures_have_each_kind_and_every_exercise_has_hints() -> Non
 
 
 @pytest.mark.parametrize(
-    ("name", "given", "said"),
+    ("name", "answer", "message"),
     [
         ("lost-patience", "late", "is not a step number"),
         ("lost-update", "run", "is neither a file nor a link"),
@@ -125,9 +125,9 @@ def test_the_first_lectures_have_each_kind_and_every_exercise_has_hints() -> Non
         ("who-must-be-asked", "two-phase-commit", "cannot be read"),
     ],
 )
-def test_an_answer_of_another_form_is_told(name: str, given: str, said: str) -> None:
-    with pytest.raises(CallError, match=said):
-        grade_answer(COURSE[name], given)
+def test_an_answer_of_another_form_is_told(name: str, answer: str, message: str) -> None:
+    with pytest.raises(CallError, match=message):
+        grade_answer(COURSE[name], answer)
 
 
 def test_a_run_of_the_explorer_is_an_answer() -> None:
@@ -166,19 +166,19 @@ solution = "PREPARED"
 """
 
 
-def own(folder: Path, text: str) -> Exercise:
+def write_exercise(folder: Path, text: str) -> Exercise:
     """An exercise that a teacher writes."""
     (folder / "own.toml").write_text(OWN + text)
     return read_exercise(folder / "own.toml")
 
 
 def test_a_teacher_writes_what_is_needed_and_no_more(tmp_path: Path) -> None:
-    exercise = own(tmp_path, 'kind = "predict"\nnext = "rm_prepares(rm1)"\nasks = "phase[rm1]"')
+    exercise = write_exercise(tmp_path, 'kind = "predict"\nnext = "rm_prepares(rm1)"\nasks = "phase[rm1]"')
     assert grade_answer(exercise, "prepared").right
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "message"),
     [
         ('kind = "predict"\nnext = "rm_prepares(rm1)"\nasks = "phase[rm3]"', "the state has no `phase"),
         ('kind = "predict"\nnext = "rm_prepares(rm1)"\nasks = "phases"', "the state has no `phases`"),
@@ -188,10 +188,10 @@ def test_a_teacher_writes_what_is_needed_and_no_more(tmp_path: Path) -> None:
         ('kind = "too late"\ngoal = "consistency"\ntrace = "none.json"', "none.json` cannot be read"),
     ],
 )
-def test_a_slip_of_a_teacher_is_told(text: str, said: str, tmp_path: Path) -> None:
+def test_a_slip_of_a_teacher_is_told(text: str, message: str, tmp_path: Path) -> None:
     (tmp_path / "run.txt").write_text("rm_prepares(rm1)")
-    with pytest.raises(CallError, match=said):
-        grade_answer(own(tmp_path, text), str(tmp_path / "run.txt") if "reach" in text else "1")
+    with pytest.raises(CallError, match=message):
+        grade_answer(write_exercise(tmp_path, text), str(tmp_path / "run.txt") if "reach" in text else "1")
 
 
 BROKEN = [
@@ -201,10 +201,10 @@ BROKEN = [
 ]
 
 
-@pytest.mark.parametrize(("text", "said"), BROKEN)
-def test_a_file_that_is_no_exercise_is_refused(text: str, said: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("text", "message"), BROKEN)
+def test_a_file_that_is_no_exercise_is_refused(text: str, message: str, tmp_path: Path) -> None:
     (tmp_path / "own.toml").write_text(text)
-    with pytest.raises(CallError, match=said):
+    with pytest.raises(CallError, match=message):
         read_exercise(tmp_path / "own.toml")
 
 
@@ -217,15 +217,15 @@ def quorate(*arguments: str) -> subprocess.CompletedProcess[str]:
 def test_the_command_lists_shows_and_judges(tmp_path: Path) -> None:
     listed = quorate()
     assert all(name in listed.stdout for name in COURSE)
-    shown = quorate("what-the-manager-knows", "--hint", "--solution")
-    assert "next: tm_receives_prepared(rm2)" in shown.stdout
-    assert "rm_prepares(rm1)" in shown.stdout
-    assert "solution:\n  {rm2}" in shown.stdout
+    result = quorate("what-the-manager-knows", "--hint", "--solution")
+    assert "next: tm_receives_prepared(rm2)" in result.stdout
+    assert "rm_prepares(rm1)" in result.stdout
+    assert "solution:\n  {rm2}" in result.stdout
     assert quorate("what-the-manager-knows", "{rm2}").returncode == 0
     wrong = quorate("what-the-manager-knows", "{rm1}")
     assert (wrong.returncode, "not yet" in wrong.stdout) == (1, True)
-    begun = quorate("who-must-be-asked", "--start", str(tmp_path / "mine.py"))
-    assert (begun.returncode, (tmp_path / "mine.py").is_file()) == (0, True)
+    started = quorate("who-must-be-asked", "--start", str(tmp_path / "mine.py"))
+    assert (started.returncode, (tmp_path / "mine.py").is_file()) == (0, True)
     assert quorate("who-must-be-asked", "--start", str(tmp_path / "mine.py")).returncode == 2
     assert quorate("nothing").returncode == 2
 
@@ -235,6 +235,6 @@ def test_the_command_lists_shows_and_judges(tmp_path: Path) -> None:
     [("mend", "fix", 'methods = []\nstart = ""'), ("rests on", "assumptions", 'goal = "consistency"')],
 )
 def test_a_kind_may_be_written_as_its_alias(tmp_path: Path, alias: str, kind: str, keys: str) -> None:
-    exercise = own(tmp_path, f'kind = "{alias}"\n{keys}')
+    exercise = write_exercise(tmp_path, f'kind = "{alias}"\n{keys}')
     assert exercise.kind == kind
-    assert exercise == own(tmp_path, f'kind = "{kind}"\n{keys}')
+    assert exercise == write_exercise(tmp_path, f'kind = "{kind}"\n{keys}')

@@ -28,7 +28,7 @@ LAB_LIMITS = Limits(memory_mib=choose_memory_limit(find_exercise("exactly-once")
 @pytest.fixture
 def mark(tmp_path, monkeypatch):
     """Grade the body of a method, in this process so that patches apply."""
-    monkeypatch.setattr(marking, "side_by_side", lambda work, batch, _: (work(each, bool) for each in batch))
+    monkeypatch.setattr(marking, "side_by_side", lambda work, batch, _: (work(item, bool) for item in batch))
     exercise = read_exercise(write_example(tmp_path / "course"))
 
     def mark(body=SOLUTION):

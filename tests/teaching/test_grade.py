@@ -106,7 +106,7 @@ def test_an_endless_loop_is_wrong_without_any_limit_on_time(exercise, body):
 
 def test_verify_warns_if_doing_nothing_passes(exercise):
     def warns():
-        return [each.text for each in verify_exercise(read_exercise(exercise.file)) if each.is_warning]
+        return [item.text for item in verify_exercise(read_exercise(exercise.file)) if item.is_warning]
 
     assert warns() == []
     exercise.file.write_text(exercise.file.read_text() + 'properties = ["never_goes_back"]\n')

@@ -79,12 +79,12 @@ def folder(tmp_path_factory):
     return folder
 
 
-@pytest.mark.parametrize("asks", ANSWERS)
-def test_a_prediction_about_a_plain_spec(asks, folder):
-    (folder / "own.toml").write_text(f'{EXERCISE}asks = "{asks}"')
+@pytest.mark.parametrize("question", ANSWERS)
+def test_a_prediction_about_a_plain_spec(question, folder):
+    (folder / "own.toml").write_text(f'{EXERCISE}asks = "{question}"')
     exercise = read_exercise(folder / "own.toml")
     validate_exercise(exercise)
-    right, wrong, unreadable = ANSWERS[asks]
+    right, wrong, unreadable = ANSWERS[question]
     assert [answer for answer in (*right, *wrong) if grade_answer(exercise, answer).right] == right
     for answer in unreadable:
         with pytest.raises(CallError, match="cannot be read"):
@@ -175,19 +175,19 @@ KINDS = {
 }
 
 
-@pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
-def test_every_value_is_read_and_no_two_alike(kind):
-    texts = [show(mark_lists(value, kind)) for value in kind.members()]
-    assert len({read_value(text, kind) for text in texts} - {None}) == len(texts)
+@pytest.mark.parametrize("type_", KINDS.values(), ids=KINDS)
+def test_every_value_is_read_and_no_two_alike(type_):
+    texts = [show(mark_lists(value, type_)) for value in type_.members()]
+    assert len({read_value(text, type_) for text in texts} - {None}) == len(texts)
 
 
-@pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
-def test_a_stray_character_makes_a_value_unreadable(kind):
+@pytest.mark.parametrize("type_", KINDS.values(), ids=KINDS)
+def test_a_stray_character_makes_a_value_unreadable(type_):
     rng = random.Random(0)
-    for value in kind.members():
-        text = show(mark_lists(value, kind))
+    for value in type_.members():
+        text = show(mark_lists(value, type_))
         cut = rng.randint(0, len(text))
-        assert read_value(text[:cut] + rng.choice("([{}]):=?²\0") + text[cut:], kind) is None
+        assert read_value(text[:cut] + rng.choice("([{}]):=?²\0") + text[cut:], type_) is None
 
 
 @pytest.mark.parametrize("text", ["{node1: 1}", "{node1: 1, node1: 0, node2: 0}"])

@@ -32,36 +32,36 @@ def holds(comparison: Comparison, spec: str, name: str) -> bool:
 def test_each_cell_agrees_with_a_check() -> None:
     """They agree on verdicts and trace lengths. `sometimes` properties are left out."""
     models = [("right", TwoPhaseCommit(rms=2)), ("wrong", TwoPhaseCommitDecidesEarly(rms=3))]
-    found = compare(models, limits=Limits(engine="python"))
-    for (_, model), compared in zip(models, found.models, strict=True):
+    outcome = compare(models, limits=Limits(engine="python"))
+    for (_, model), comparison in zip(models, outcome.models, strict=True):
         result = check(model, keep_going=True, engine="python")
-        assert {cell.property for cell in compared.cells} == {
+        assert {cell.property for cell in comparison.cells} == {
             prop.name for prop in result.properties if prop.kind != "sometimes"
         }
-        for cell in compared.cells:
+        for cell in comparison.cells:
             trace = result[cell.property].trace
             assert cell.verdict == result[cell.property].verdict
             assert cell.steps == (None if trace is None else len(trace.steps) - 1)
-    assert found.exit_code == 1
+    assert outcome.exit_code == 1
 
 
 def test_each_store_provides_its_model_and_fails_the_next_stronger_one() -> None:
     """The two strongest stores are also unavailable under a partition."""
-    found = compare(
+    result = compare(
         [(store, find(f"{store}-against-all")()) for store in STORES],
         properties=[*LADDER, "every_operation_completes"],
     )
-    for place, store in enumerate(STORES):
-        assert [holds(found, store, name) for name in LADDER] == [n <= place for n in range(4)]
-        assert holds(found, store, "every_operation_completes") == (place < 2)
+    for index, store in enumerate(STORES):
+        assert [holds(result, store, name) for name in LADDER] == [n <= index for n in range(4)]
+        assert holds(result, store, "every_operation_completes") == (index < 2)
 
 
 def test_a_model_without_a_property_has_no_cell() -> None:
     """A property that none of the models has is a call error."""
     models = [("a", TwoPhaseCommit(rms=2)), ("b", find("consensus")())]
-    found = compare(models, properties=["consistency"])
-    assert [len(model.cells) for model in found.models] == [1, 0]
-    assert found.exit_code == 0
+    result = compare(models, properties=["consistency"])
+    assert [len(model.cells) for model in result.models] == [1, 0]
+    assert result.exit_code == 0
     with pytest.raises(CallError, match="none of these specs"):
         compare(models, properties=["no_disagreemend"])
 
@@ -83,8 +83,8 @@ def test_a_single_spec_is_compared_with_its_variants(tmp_path: Path) -> None:
     ]
     file = tmp_path / "mine.py"
     file.write_text(Path("specs/transactions/transaction_commit.py").read_text())
-    named = [name for name, _ in with_variants(f"{file}:TransactionCommit")]
-    assert named[1] == f"{file}:TransactionCommitWithoutLooking"
+    names = [name for name, _ in with_variants(f"{file}:TransactionCommit")]
+    assert names[1] == f"{file}:TransactionCommitWithoutLooking"
 
 
 ROUNDS = "tests/cli/specs/rounds.py"
@@ -92,8 +92,8 @@ ROUNDS = "tests/cli/specs/rounds.py"
 
 def ran(*arguments: str) -> tuple[int, str]:
     """Run the command, and return its exit code and its output without line breaks."""
-    done = CliRunner().invoke(group, ["matrix", *arguments], prog_name="quorate")
-    return done.exit_code, " ".join((done.stdout + done.stderr).split())
+    result = CliRunner().invoke(group, ["matrix", *arguments], prog_name="quorate")
+    return result.exit_code, " ".join((result.stdout + result.stderr).split())
 
 
 def test_a_passing_cell_with_a_warning_is_marked() -> None:
@@ -128,12 +128,12 @@ def test_a_sometimes_that_one_model_never_reaches_has_a_row_and_counts() -> None
 )
 def test_strict_options_count_warnings_and_bounds(models: list[str], option: str, code: int) -> None:
     """They only turn exit code 0 into 3, in JSON too."""
-    named = [f"{ROUNDS}:{model}" for model in ("Rounds", *models)]
-    exit_code, text = ran(*named, option)
+    names = [f"{ROUNDS}:{model}" for model in ("Rounds", *models)]
+    exit_code, text = ran(*names, option)
     assert exit_code == code
     assert f" {VERDICTS[code]}: " in text
-    told = json.loads(CliRunner().invoke(group, ["matrix", *named, option, "--format", "json"]).stdout)
-    assert told["exit_code"] == code
+    report = json.loads(CliRunner().invoke(group, ["matrix", *names, option, "--format", "json"]).stdout)
+    assert report["exit_code"] == code
 
 
 def test_constants_are_given_to_each_model_that_has_them() -> None:
@@ -156,7 +156,7 @@ def test_the_command() -> None:
     assert "consistency" in text.stdout
     assert "✗3" in text.stdout
     assert "quorate check transaction-commit-without-looking --property consistency" in text.stdout
-    told = json.loads(run(group, ["matrix", "consensus", "voting", "--format", "json"]).stdout)
-    assert told["schema"] == "quorate.comparison/1"
-    assert told["exit_code"] == 0
-    assert [model["spec"] for model in told["models"]] == ["consensus", "voting"]
+    report = json.loads(run(group, ["matrix", "consensus", "voting", "--format", "json"]).stdout)
+    assert report["schema"] == "quorate.comparison/1"
+    assert report["exit_code"] == 0
+    assert [model["spec"] for model in report["models"]] == ["consensus", "voting"]

@@ -27,26 +27,26 @@ SVG = "{http://www.w3.org/2000/svg}"
 
 
 def graph_of(model: Model[Any]) -> StateGraph:
-    found = state_graph(declare(model))
-    assert found is not None
-    return found
+    graph = state_graph(declare(model))
+    assert graph is not None
+    return graph
 
 
 @pytest.mark.parametrize("model", [TwoPhaseCommit(rms=1), TwoPhaseCommit(rms=2)])
 def test_a_graph_has_the_states_that_a_search_counts(model: Model[Any]) -> None:
-    found, states = graph_of(model), check(model, symmetry=False).states
+    graph, states = graph_of(model), check(model, symmetry=False).states
     assert states is not None
-    assert (len(found.nodes), 1 + max(node.depth for node in found.nodes)) == (states.distinct, states.depth)
-    assert not any(node.violated for node in found.nodes)
+    assert (len(graph.nodes), 1 + max(node.depth for node in graph.nodes)) == (states.distinct, states.depth)
+    assert not any(node.violated for node in graph.nodes)
 
 
 def test_every_violation_is_marked_and_not_just_the_first() -> None:
-    found = graph_of(TwoPhaseCommitUnilateralAbort(rms=2))
-    assert [node.violated for node in found.nodes if node.violated] == [("consistency",)] * 2
-    drawn = ET.fromstring(render(found))
-    kinds = [each.get("class") for each in drawn.iter(f"{SVG}rect")]
-    assert (len(kinds), kinds.count("node violates"), kinds.count("node first")) == (len(found.nodes), 2, 1)
-    assert len(list(drawn.iter(f"{SVG}polygon"))) == len(found.steps)
+    graph = graph_of(TwoPhaseCommitUnilateralAbort(rms=2))
+    assert [node.violated for node in graph.nodes if node.violated] == [("consistency",)] * 2
+    drawn = ET.fromstring(render(graph))
+    kinds = [rect.get("class") for rect in drawn.iter(f"{SVG}rect")]
+    assert (len(kinds), kinds.count("node violates"), kinds.count("node first")) == (len(graph.nodes), 2, 1)
+    assert len(list(drawn.iter(f"{SVG}polygon"))) == len(graph.steps)
 
 
 @frozen
@@ -84,9 +84,9 @@ class Stuck(Stops):
 
 
 def test_a_state_without_transitions_is_drawn_too() -> None:
-    found = graph_of(Stuck())
-    assert [node.depth for node in found.nodes] == [0, 0, 1, 2, 3]
-    assert len(list(ET.fromstring(render(found)).iter(f"{SVG}rect"))) == 5
+    graph = graph_of(Stuck())
+    assert [node.depth for node in graph.nodes] == [0, 0, 1, 2, 3]
+    assert len(list(ET.fromstring(render(graph)).iter(f"{SVG}rect"))) == 5
 
 
 def test_a_deadlock_is_marked_and_states_outside_the_boundary_have_no_transitions() -> None:
@@ -101,20 +101,20 @@ def test_a_deadlock_is_marked_and_states_outside_the_boundary_have_no_transition
 def test_a_model_with_too_many_states_to_draw_is_refused(tmp_path: Path) -> None:
     assert state_graph(declare(TwoPhaseCommit(rms=3))) is None
     file = tmp_path / "states.svg"
-    shown = ["show", "two-phase-commit", "--graph", str(file)]
-    refused = CliRunner().invoke(group, shown)
+    command = ["show", "two-phase-commit", "--graph", str(file)]
+    refused = CliRunner().invoke(group, command)
     assert refused.exit_code == 2
     assert f"at most {MAX_STATES} states" in refused.stderr
     assert "rms=3" in refused.stderr
     assert not file.exists()
-    assert CliRunner().invoke(group, [*shown, "-c", "rms=1"]).exit_code == 0
+    assert CliRunner().invoke(group, [*command, "-c", "rms=1"]).exit_code == 0
     assert "phase {rm1: WORKING}" in file.read_text()
 
 
 def test_an_export_has_every_transition_that_a_search_generates(tmp_path: Path) -> None:
-    shown = ["show", "two-phase-commit", "-c", "rms=2", "--graph"]
+    command = ["show", "two-phase-commit", "-c", "rms=2", "--graph"]
     for name in ("states.json", "states.dot"):
-        assert CliRunner().invoke(group, [*shown, str(tmp_path / name)]).exit_code == 0
+        assert CliRunner().invoke(group, [*command, str(tmp_path / name)]).exit_code == 0
     data = json.loads((tmp_path / "states.json").read_text())
     assert (data["schema"], data["constants"]["rms"]) == ("quorate.graph/1", 2)
     declaration = declare(TwoPhaseCommit(rms=2))

@@ -27,17 +27,17 @@ def few(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(everything, "library", lambda: (entries, []))
 
 
-def expected(spec: str) -> Expected:
+def manifest_entry(spec: str) -> Expected:
     """Return the manifest's entry for a spec."""
-    found = expected_of(spec, {})
-    assert found is not None
-    return found
+    entry = expected_of(spec, {})
+    assert entry is not None
+    return entry
 
 
 def run(*arguments: str) -> tuple[int, str]:
     """Run the command, and return its exit code and output."""
-    done = CliRunner().invoke(group, arguments, prog_name="quorate")
-    return done.exit_code, done.stdout + done.stderr
+    result = CliRunner().invoke(group, arguments, prog_name="quorate")
+    return result.exit_code, result.stdout + result.stderr
 
 
 @pytest.mark.usefixtures("few")
@@ -57,9 +57,9 @@ def test_correct_specs_hold_and_broken_variants_fail(jobs: str) -> None:
 def test_warnings_of_a_passing_model_appear_below_its_line() -> None:
     """The model still counts as expected, and the summary mentions its warnings."""
     doubted = evolve(check(find(FEW[0])(rms=2)), warnings=("never taken: `x`.",))
-    one = LibraryResult(FEW[0], doubted, None)
-    assert line_of(one).splitlines()[1:] == ["  warning: never taken: `x`. [other-warning]"]
-    assert total([one], 1.0, interrupted=False).startswith("1 models, all as expected, 1 with warnings;")
+    result = LibraryResult(FEW[0], doubted, None)
+    assert line_of(result).splitlines()[1:] == ["  warning: never taken: `x`. [other-warning]"]
+    assert total([result], 1.0, interrupted=False).startswith("1 models, all as expected, 1 with warnings;")
 
 
 @pytest.mark.usefixtures("few")
@@ -83,22 +83,24 @@ def test_an_unexpected_result_is_reported(monkeypatch: pytest.MonkeyPatch) -> No
 def test_a_different_verdict_is_reported_first() -> None:
     """This covers a broken variant that holds, and a correct spec that fails."""
     right, wrong = check(find(FEW[0])()), check(find(FEW[1])())
-    assert str(difference(expected(FEW[1]), right)).startswith("verdict: expected violated, found exhaustive")
-    assert str(difference(expected(FEW[0]), wrong)).startswith("verdict: expected exhaustive")
-    other = evolve(expected(FEW[1]), property="all_commit")
+    assert str(difference(manifest_entry(FEW[1]), right)).startswith(
+        "verdict: expected violated, found exhaustive"
+    )
+    assert str(difference(manifest_entry(FEW[0]), wrong)).startswith("verdict: expected exhaustive")
+    other = evolve(manifest_entry(FEW[1]), property="all_commit")
     assert "violated: expected ['all_commit']" in str(difference(other, wrong))
 
 
 def test_a_budget_that_ran_out_is_not_as_expected() -> None:
     """The message names the budget."""
     stopped = check(find(FEW[0])(), max_states=5)
-    assert "unknown (the budget of 5 states ran out)" in str(difference(expected(FEW[0]), stopped))
+    assert "unknown (the budget of 5 states ran out)" in str(difference(manifest_entry(FEW[0]), stopped))
 
 
 @pytest.mark.usefixtures("few")
 def test_a_model_that_the_manifest_lacks_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(everything, "expected_of", lambda *_: None)
-    assert {one.difference for one in check_all()} == {"the model is not listed in the manifest"}
+    assert {result.difference for result in check_all()} == {"the model is not listed in the manifest"}
 
 
 @pytest.mark.usefixtures("few")
@@ -110,40 +112,40 @@ def test_an_error_in_one_model_does_not_stop_the_others(monkeypatch: pytest.Monk
         "expected_of",
         lambda spec, d: evolve(real(spec, d), constants={"rms": 0} if spec == FEW[0] else {}),  # type: ignore[type-var]
     )
-    found = list(check_all())
-    assert len(found) == 3
-    assert "constant/outside-type" in line_of(found[0])
-    assert found[1].difference is None
+    results = list(check_all())
+    assert len(results) == 3
+    assert "constant/outside-type" in line_of(results[0])
+    assert results[1].difference is None
 
 
 @pytest.mark.usefixtures("few")
 def test_an_interrupt_keeps_the_results_so_far() -> None:
     """The last line says that the run was interrupted."""
-    found = list(check_all(stopped=lambda: True))
-    assert len(found) == 1
-    assert total(found, 1.0, interrupted=True).rstrip().endswith("interrupted")
+    results = list(check_all(stopped=lambda: True))
+    assert len(results) == 1
+    assert total(results, 1.0, interrupted=True).rstrip().endswith("interrupted")
 
 
 @pytest.mark.usefixtures("few")
 def test_an_interrupt_stops_parallel_checks() -> None:
     """Running checks return partial results. The first ones may finish before they see the interrupt."""
-    found = list(check_all(at_once=2, stopped=lambda: True))
-    assert "interrupted" in str(found[-1].difference)
-    assert all(one.difference is None or "interrupted" in one.difference for one in found)
+    results = list(check_all(at_once=2, stopped=lambda: True))
+    assert "interrupted" in str(results[-1].difference)
+    assert all(result.difference is None or "interrupted" in result.difference for result in results)
 
 
 @pytest.mark.parametrize(
-    ("options", "named"),
+    ("options", "expected_text"),
     [
         (["raft"], "leave SPEC out"),
         (["-c", "nodes=3"], "leave -c out"),
         (["--keep-going"], "leave --keep-going out"),
     ],
 )
-def test_all_rejects_options_for_a_single_spec(options: list[str], named: str) -> None:
+def test_all_rejects_options_for_a_single_spec(options: list[str], expected_text: str) -> None:
     code, text = run("check", "--all", *options)
     assert code == 2
-    assert named in text
+    assert expected_text in text
 
 
 def test_jobs_requires_all() -> None:
@@ -163,4 +165,4 @@ def test_the_instance_with_default_constants_is_preferred() -> None:
     assert expected_of("two-phase-commit", {"rms": 4}).constants == {"rms": 4}  # type: ignore[union-attr]
     assert expected_of("two-phase-commit", {"rms": 99}).constants == {"rms": 2}  # type: ignore[union-attr]
     assert expected_of("nothing", {}) is None
-    assert {one.spec for one in instances()} >= set(FEW)
+    assert {instance.spec for instance in instances()} >= set(FEW)

@@ -15,7 +15,7 @@ from typing import Any, Protocol
 
 from attrs import define, frozen
 
-from tests.benchmarks.measure import Process, Unavailable, WrongResult, built, measured
+from tests.benchmarks.measure import Process, Unavailable, WrongResult, measured, run_build_step
 from tests.benchmarks.peers.prover import LIMIT_S, ROOT
 
 BENCHMARKS = Path(__file__).resolve().parents[1]
@@ -85,27 +85,29 @@ class Ours:
     def prove(self, case: Case, seed: int) -> Proof:
         options = [] if self.everything else ["--property", case.safety, "--no-deadlock"]
         options += ["--seed", str(seed), "--timeout", str(LIMIT_S), "--format", "json"]
-        done = measured(
+        completed = measured(
             [sys.executable, "-c", TIMED, "prove", case.spec, "--any-size", *options],
             cwd=ROOT,
             env={"QUORATE_CACHE": str(self.cache / "compiled")},
         )
         try:
-            result = json.loads(done.output)
+            result = json.loads(completed.output)
         except json.JSONDecodeError:
-            raise WrongResult(f"{case.spec}: exit {done.exit_code}\n{done.output}{done.errors}") from None
+            raise WrongResult(
+                f"{case.spec}: exit {completed.exit_code}\n{completed.output}{completed.errors}"
+            ) from None
         require_proved(case, result)
-        return Proof(done.wall_s, done.cpu_s, float(done.errors.split()[-1]))
+        return Proof(completed.wall_s, completed.cpu_s, float(completed.errors.split()[-1]))
 
 
 def require_proved(case: Case, result: dict[str, Any]) -> None:
     """`WrongResult` unless a result proves for any size the safety property, and all else that induction can prove."""
-    judged = {one["title"]: one for one in result["properties"]}
-    if case.safety not in judged:
+    by_title = {candidate["title"]: candidate for candidate in result["properties"]}
+    if case.safety not in by_title:
         raise WrongResult(f"{case.spec}: the result says nothing of {case.safety}")
-    for name, one in judged.items():
-        if one["kind"] != "sometimes" and not name.endswith(".fairness") and one["verdict"] != PROVED:
-            raise WrongResult(f"{case.spec}: {name} is {one['verdict']}, {one['evidence']}")
+    for name, prop in by_title.items():
+        if prop["kind"] != "sometimes" and not name.endswith(".fairness") and prop["verdict"] != PROVED:
+            raise WrongResult(f"{case.spec}: {name} is {prop['verdict']}, {prop['evidence']}")
 
 
 @define
@@ -137,10 +139,10 @@ class Peer:
         return done.exit_code == 0 and done.output.strip().splitlines()[-1:] == [self.success]
 
     def prove(self, case: Case, seed: int) -> Proof:
-        done = self.check(self.model(case), seed)
-        if not self.accepts(done):
-            raise WrongResult(f"{self.name} does not prove {case.spec}:\n{done.output}{done.errors}")
-        return Proof(done.wall_s, done.cpu_s)
+        process = self.check(self.model(case), seed)
+        if not self.accepts(process):
+            raise WrongResult(f"{self.name} does not prove {case.spec}:\n{process.output}{process.errors}")
+        return Proof(process.wall_s, process.cpu_s)
 
 
 @define
@@ -168,8 +170,8 @@ class Ivy(Peer):
         if (python := shutil.which(IVY_PYTHON)) is None:
             raise Unavailable(f"there is no `ivy_check`, and no Python 3.10 to install it with; {remedy}")
         try:
-            built([python, "-m", "venv", cache / "ivy"], cwd=cache)
-            built([cache / "ivy" / "bin" / "pip", "install", "--quiet", IVY], cwd=cache)
+            run_build_step([python, "-m", "venv", cache / "ivy"], cwd=cache)
+            run_build_step([cache / "ivy" / "bin" / "pip", "install", "--quiet", IVY], cwd=cache)
         except Unavailable as reason:
             raise Unavailable(f"there is no `ivy_check`, and {reason}; {remedy}") from None
         return cache / "ivy" / "bin" / "ivy_check"
@@ -195,7 +197,7 @@ class Mypyvy(Peer):
             raise Unavailable(f"{wrong}; set MYPYVY to a checkout of https://github.com/wilcoxjay/mypyvy")
         self.program = (_program(os.environ.get("MYPYVY_PYTHON") or sys.executable, "MYPYVY_PYTHON"), script)
         try:
-            built([*self.program, "--help"], cwd=cache)
+            run_build_step([*self.program, "--help"], cwd=cache)
         except Unavailable as reason:
             raise Unavailable(f"{reason}; set MYPYVY_PYTHON to a Python that has what mypyvy needs") from None
 
@@ -203,8 +205,8 @@ class Mypyvy(Peer):
         return [*self.program, "verify", "--seed", str(seed), model]
 
 
-def _program(given: str, variable: str) -> Path:
+def _program(name: str, variable: str) -> Path:
     """The program that an environment variable names."""
-    if (found := shutil.which(given)) is None:
-        raise Unavailable(f"{variable} is {given}, which is no program; correct it, or unset it")
-    return Path(found).absolute()
+    if (path := shutil.which(name)) is None:
+        raise Unavailable(f"{variable} is {name}, which is no program; correct it, or unset it")
+    return Path(path).absolute()

@@ -12,17 +12,17 @@ from pathlib import Path
 from attrs import define
 
 from tests.benchmarks.expected import PAXOS_FOUR_BALLOTS, Counts, two_phase
-from tests.benchmarks.measure import Run, Unavailable, built, measured, run_that_told
+from tests.benchmarks.measure import Run, Unavailable, measured, run_build_step, run_that_told
 
 SOURCES = Path(__file__).resolve().parents[1] / "ceiling"
 
 
 def c_compiler() -> str:
     """The machine's C compiler; Unavailable without one."""
-    wanted = os.environ.get("CC", "cc")
-    if found := shutil.which(wanted):
-        return found
-    raise Unavailable(f"there is no C compiler `{wanted}`; on Debian: apt-get install gcc")
+    name = os.environ.get("CC", "cc")
+    if path := shutil.which(name):
+        return path
+    raise Unavailable(f"there is no C compiler `{name}`; on Debian: apt-get install gcc")
 
 
 @define
@@ -46,7 +46,7 @@ class Ceiling:
     def build(self, cache: Path) -> None:
         self.program = cache / f"{Path(self.source).stem}-{self.rms}"
         options = ["-std=gnu11", "-O3", "-march=native", f"-DRMS={self.rms}"]
-        built([c_compiler(), *options, SOURCES / self.source, "-o", self.program], cwd=cache)
+        run_build_step([c_compiler(), *options, SOURCES / self.source, "-o", self.program], cwd=cache)
 
     def run(self) -> Run:
         return run_that_told(measured([self.program]))
@@ -65,7 +65,7 @@ class PaxosCeiling:
     def build(self, cache: Path) -> None:
         self.program = cache / "paxos-4"
         options = ["-std=gnu11", "-O3", "-march=native", "-DBALLOTS=4"]
-        built([c_compiler(), *options, SOURCES / "paxos.c", "-o", self.program], cwd=cache)
+        run_build_step([c_compiler(), *options, SOURCES / "paxos.c", "-o", self.program], cwd=cache)
 
     def run(self) -> Run:
         return run_that_told(measured([self.program, str(self.expected.distinct)]))

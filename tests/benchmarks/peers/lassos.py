@@ -16,7 +16,7 @@ from typing import Literal, Protocol
 from attrs import define, field, frozen
 
 from tests.benchmarks.expected import Counts
-from tests.benchmarks.measure import Unavailable, WrongResult, built, measured, told
+from tests.benchmarks.measure import Unavailable, WrongResult, measured, parse_output, run_build_step
 from tests.benchmarks.peers.ceiling import c_compiler
 from tests.benchmarks.peers.quorate import ROOT, search_environment
 from tests.benchmarks.peers.spin import CUT_OFF, ELAPSED, SOUND, STORED
@@ -93,16 +93,16 @@ class Checked:
     def run(self) -> LivenessRun:
         script = BENCHMARKS / "stopwatch.py"
         command = [sys.executable, script, self.spec, self.constants, str(self.workers), *self.properties]
-        done = measured(command, cwd=ROOT, env=search_environment(self.cache))
-        words = told(done)
+        result = measured(command, cwd=ROOT, env=search_environment(self.cache))
+        words = parse_output(result)
         counts, edges = Counts(int(words["distinct"]), int(words["generated"])), int(words["edges"])
         wanted_edges = edges if self.edges is None else self.edges
-        wanted = (self.expected, wanted_edges, self.properties[0] if self.violated else "", "")
-        if (found := (counts, edges, words["violated"], words["open"])) != wanted:
-            raise WrongResult(f"{self.model}: {found}, where {wanted} is right")
+        target = (self.expected, wanted_edges, self.properties[0] if self.violated else "", "")
+        if (actual := (counts, edges, words["violated"], words["open"])) != target:
+            raise WrongResult(f"{self.model}: {actual}, where {target} is right")
         search, graph, lasso = (float(words[phase]) for phase in ("search", "graph", "lasso"))
         answer = search + graph + lasso if self.violated else float(words["seconds"])
-        return LivenessRun(counts.distinct, edges, search, graph, lasso, answer, done.peak_bytes)
+        return LivenessRun(counts.distinct, edges, search, graph, lasso, answer, result.peak_bytes)
 
 
 @define
@@ -135,21 +135,21 @@ class NestedSpin:
         folder = cache / f"spin-liveness-{self.rms}-{self.fairness.replace(' ', '-')}"
         folder.mkdir(exist_ok=True)
         waits = ["-DWAITS"] if self.fairness == "the TM may wait" else []
-        built([spin, f"-DRMS={self.rms}", *waits, "-a", SOURCE], cwd=folder)
+        run_build_step([spin, f"-DRMS={self.rms}", *waits, "-a", SOURCE], cwd=folder)
         self.program = folder / "pan"
-        built([c_compiler(), "-O2", "-w", "-DNOREDUCE", "pan.c", "-o", self.program], cwd=folder)
+        run_build_step([c_compiler(), "-O2", "-w", "-DNOREDUCE", "pan.c", "-o", self.program], cwd=folder)
 
     def run(self) -> LivenessRun:
         fair = [] if self.fairness == "none" else ["-f"]
-        done = measured([self.program, "-a", *fair, "-w24"], cwd=self.program.parent)
-        report = done.output
+        result = measured([self.program, "-a", *fair, "-w24"], cwd=self.program.parent)
+        report = result.output
         ended = (CYCLE in report and ERRORS in report) if self.violated else SOUND in report
         cut_off = not self.violated and any(cut in report for cut in CUT_OFF)
         stored, elapsed = STORED.search(report), ELAPSED.search(report)
         if not ended or cut_off or stored is None or elapsed is None:
-            raise WrongResult(f"SPIN, {self.model}, {self.fairness}:\n{report}{done.errors}")
+            raise WrongResult(f"SPIN, {self.model}, {self.fairness}:\n{report}{result.errors}")
         distinct = int(float(stored[1]))
         if not self.violated and distinct != self.distinct:
             raise WrongResult(f"SPIN, {self.model}: {distinct} states, where {self.distinct} is right")
-        seconds = float(elapsed[1]) or done.wall_s
-        return LivenessRun(distinct, 0, seconds, 0.0, 0.0, seconds, done.peak_bytes)
+        seconds = float(elapsed[1]) or result.wall_s
+        return LivenessRun(distinct, 0, seconds, 0.0, 0.0, seconds, result.peak_bytes)

@@ -64,35 +64,37 @@ class Proving:
         options += [word for pair in self.constants.split() for word in ("-c", pair)]
         options += [word for name in self.properties for word in ("--property", name)]
         options += ["--seed", str(seed), "--timeout", str(LIMIT_S), "--format", "json"]
-        done = measured(
+        completed = measured(
             [sys.executable, "-m", "checker", "prove", self.spec, *options],
             cwd=ROOT,
             env={"QUORATE_CACHE": str(cache / "compiled")},
         )
         try:
-            result: dict[str, Any] = json.loads(done.output)
+            result: dict[str, Any] = json.loads(completed.output)
         except json.JSONDecodeError:
-            raise WrongResult(f"{self.model}: exit {done.exit_code}\n{done.output}{done.errors}") from None
+            raise WrongResult(
+                f"{self.model}: exit {completed.exit_code}\n{completed.output}{completed.errors}"
+            ) from None
         return ProofRun(
             self.checked(result),
             result["proof"]["queries"],
             result["seconds"],
-            done.wall_s,
-            done.cpu_s,
-            done.peak_bytes,
+            completed.wall_s,
+            completed.cpu_s,
+            completed.peak_bytes,
         )
 
     def checked(self, result: dict[str, Any]) -> str:
         """What came of it, for the table."""
-        wanted = PROVED if self.steps is None else VIOLATED
-        judged = [prop for prop in result["properties"] if prop["title"] in self.properties]
-        for prop in judged:
+        expected = PROVED if self.steps is None else VIOLATED
+        props = [prop for prop in result["properties"] if prop["title"] in self.properties]
+        for prop in props:
             if prop["verdict"].startswith(OPEN):
                 return f"not decided, {prop['title']}: {prop['evidence']}"
-            if prop["verdict"] != wanted:
+            if prop["verdict"] != expected:
                 raise WrongResult(f"{self.model}: {prop['title']} is {prop['verdict']}, {prop['evidence']}")
         if self.steps is not None:
-            lengths = [len(prop["trace"]["steps"]) - 1 for prop in judged]
+            lengths = [len(prop["trace"]["steps"]) - 1 for prop in props]
             if lengths != [self.steps]:
                 raise WrongResult(f"{self.model}: {lengths} steps, where {self.steps} is shortest")
             return f"violated in {self.steps} steps"

@@ -58,37 +58,37 @@ class Quorate:
     def properties(self) -> list[str]:
         """All but refinements, which cost as much as the search, and which other programs do not have."""
         declared = declare(instantiate(find(self.spec), ())).properties
-        return [*(one.name for one in declared), "deadlock_freedom"]
+        return [*(prop.name for prop in declared), "deadlock_freedom"]
 
     def build(self, cache: Path) -> None:
         self.cache = cache / "compiled"
         self.cache.mkdir(exist_ok=True)
-        done = self.command("--max-depth", "1")
-        if done.exit_code not in ANSWERED:
-            words = (done.errors.strip() or "no message").splitlines()[-1]
-            raise Unavailable(f"exit {done.exit_code}: {words}")
-        if (used := json.loads(done.output)["engine"]) != self.engine:
+        process = self.command("--max-depth", "1")
+        if process.exit_code not in ANSWERED:
+            words = (process.errors.strip() or "no message").splitlines()[-1]
+            raise Unavailable(f"exit {process.exit_code}: {words}")
+        if (used := json.loads(process.output)["engine"]) != self.engine:
             raise Unavailable(f"asked for the {self.engine} engine, it ran the {used} one")
 
-    def command(self, *more: str) -> Process:
+    def command(self, *args: str) -> Process:
         """Run `quorate check` with this model's options and more."""
         options = ["--engine", self.engine, "--format", "json", "--no-temporal", "--no-larger-bounds"]
         options += [word for name in self.properties for word in ("--property", name)]
         options += [word for pair in self.constants.split() for word in ("-c", pair)]
         options += [] if self.symmetry else ["--no-symmetry"]
         options += ["--workers", str(self.workers)] if self.engine == "native" else []
-        command = [sys.executable, "-m", "checker", "check", self.spec, *options, *more]
+        command = [sys.executable, "-m", "checker", "check", self.spec, *options, *args]
         return measured(command, cwd=ROOT, env=search_environment(self.cache))
 
     def run(self) -> Run:
-        done = self.command()
-        if done.exit_code not in ANSWERED:
-            raise WrongResult(f"{self.model}: exit {done.exit_code}\n{done.output}{done.errors}")
-        result: dict[str, Any] = json.loads(done.output)
+        process = self.command()
+        if process.exit_code not in ANSWERED:
+            raise WrongResult(f"{self.model}: exit {process.exit_code}\n{process.output}{process.errors}")
+        result: dict[str, Any] = json.loads(process.output)
         if result["stopped"] is not None:
             raise WrongResult(f"{self.model}: stopped early, {result['stopped']}")
         counts = Counts(result["states"]["distinct"], result["states"]["generated"])
-        return Run(counts, result["seconds"], done.wall_s, done.peak_bytes)
+        return Run(counts, result["seconds"], process.wall_s, process.peak_bytes)
 
     def cold_and_warm(self) -> tuple[float, float]:
         """Seconds of the whole command to the first level, with an empty compile cache and again."""
@@ -97,7 +97,7 @@ class Quorate:
             self.cache = Path(empty)
             cold, warm = self.command("--max-depth", "1"), self.command("--max-depth", "1")
         self.cache = kept
-        for done in (cold, warm):
-            if done.exit_code not in ANSWERED:
-                raise WrongResult(f"{self.model}: exit {done.exit_code}\n{done.errors}")
+        for process in (cold, warm):
+            if process.exit_code not in ANSWERED:
+                raise WrongResult(f"{self.model}: exit {process.exit_code}\n{process.errors}")
         return cold.wall_s, warm.wall_s

@@ -18,7 +18,7 @@ from pathlib import Path
 from attrs import define
 
 from tests.benchmarks.expected import Counts, two_phase
-from tests.benchmarks.measure import Run, Unavailable, WrongResult, built, measured
+from tests.benchmarks.measure import Run, Unavailable, WrongResult, measured, run_build_step
 from tests.benchmarks.peers.ceiling import c_compiler
 
 SOURCE = Path(__file__).resolve().parents[1] / "spin" / "two_phase.pml"
@@ -55,30 +55,38 @@ class Spin:
             raise Unavailable("there is no `spin`; on Debian: apt-get install spin")
         folder = cache / f"spin-{self.rms}"
         folder.mkdir(exist_ok=True)
-        built([spin, f"-DRMS={self.rms}", "-a", SOURCE], cwd=folder)
+        run_build_step([spin, f"-DRMS={self.rms}", "-a", SOURCE], cwd=folder)
         self.program = folder / "pan"
         options = ["-O2", "-w", "-DSAFETY", "-DNOREDUCE", "-DNOCOMP"]
-        built([c_compiler(), *options, "pan.c", "-o", self.program], cwd=folder)
+        run_build_step([c_compiler(), *options, "pan.c", "-o", self.program], cwd=folder)
 
     def run(self) -> Run:
-        done = measured([self.program, "-w24"], cwd=self.program.parent)
-        if done.exit_code != 0 or SOUND not in done.output or any(cut in done.output for cut in CUT_OFF):
-            raise WrongResult(f"SPIN did not complete a search without errors:\n{done.output}{done.errors}")
-        counts = counts_in(done.output, self.expected)
-        elapsed = ELAPSED.search(done.output)
+        result = measured([self.program, "-w24"], cwd=self.program.parent)
+        if (
+            result.exit_code != 0
+            or SOUND not in result.output
+            or any(cut in result.output for cut in CUT_OFF)
+        ):
+            raise WrongResult(
+                f"SPIN did not complete a search without errors:\n{result.output}{result.errors}"
+            )
+        counts = parse_counts(result.output, self.expected)
+        elapsed = ELAPSED.search(result.output)
         seconds = float(elapsed[1]) if elapsed else 0.0
-        return Run(counts, seconds or done.wall_s, done.wall_s, done.peak_bytes)
+        return Run(counts, seconds or result.wall_s, result.wall_s, result.peak_bytes)
 
 
-def counts_in(report: str, expected: Counts) -> Counts:
+def parse_counts(report: str, expected: Counts) -> Counts:
     """The counts that `pan` printed, with the digits that it left out filled in where they may agree."""
     stored, transitions = STORED.search(report), TRANSITIONS.search(report)
     if stored is None or transitions is None:
         raise WrongResult(f"SPIN printed no counts:\n{report}")
-    return Counts(filled(stored[1], expected.distinct), filled(transitions[1], expected.generated))
+    return Counts(
+        restore_digits(stored[1], expected.distinct), restore_digits(transitions[1], expected.generated)
+    )
 
 
-def filled(printed: str, expected: int) -> int:
+def restore_digits(printed: str, expected: int) -> int:
     """A printed count; the expected one if it is rounded and would be printed like that."""
     exact = "e" not in printed
     number = int(float(printed))

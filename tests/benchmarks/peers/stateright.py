@@ -12,7 +12,7 @@ from pathlib import Path
 from attrs import define
 
 from tests.benchmarks.expected import Counts, two_phase
-from tests.benchmarks.measure import Run, Unavailable, built, measured, run_that_told
+from tests.benchmarks.measure import Run, Unavailable, measured, run_build_step, run_that_told
 
 FOLDER = Path(__file__).resolve().parents[1] / "stateright"
 
@@ -38,7 +38,7 @@ class Stateright:
         if (cargo := shutil.which("cargo")) is None:
             raise Unavailable("there is no `cargo`; see https://rustup.rs")
         target = cache / "stateright"
-        built(
+        run_build_step(
             [cargo, "build", "--release", "--locked", "--quiet"],
             cwd=FOLDER,
             env={"CARGO_TARGET_DIR": str(target)},

@@ -33,7 +33,7 @@ from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.conftest import Golden
 from tests.manifest import PYTHON_ONLY
-from tests.programs.oracles import by_cpython, by_interpreter, reachable, sampled
+from tests.programs.oracles import evaluate_in_cpython, evaluate_in_interpreter, reachable, sample_states
 
 ENTRIES = [entry for entry in library()[0] if entry.id not in PYTHON_ONLY]
 SPECS = [entry.id for entry in ENTRIES]
@@ -59,7 +59,7 @@ INSTANCES = [
 ]
 
 
-def marked(instance: tuple[str, dict[str, Any]]) -> Any:
+def as_param(instance: tuple[str, dict[str, Any]]) -> Any:
     """Wrap a spec instance as a test parameter with a readable id."""
     spec, constants = instance
     name = " ".join([spec, *map(str, constants.items())])
@@ -70,7 +70,7 @@ RARE_STEPS = {"cache-aside", "lease-client", "lease-client-proof", "store-leases
 """Specs with steps that only a full search reaches. Until then, their guessed types are too narrow."""
 
 
-def declared(spec: str, constants: dict[str, Any]) -> Declaration:
+def declare_spec(spec: str, constants: dict[str, Any]) -> Declaration:
     if spec in RARE_STEPS:
         check(find(spec)(**constants), engine="native")
     return declare(find(spec)(**constants))
@@ -80,10 +80,10 @@ def stages(program: Program) -> Iterator[tuple[str, Program]]:
     """Yield the program as compiled and after each pass, verifying each version."""
     verify(program)
     yield "compiled", program
-    for one in PASSES:
-        program = one(program)
+    for ir_pass in PASSES:
+        program = ir_pass(program)
         verify(program)
-        yield one.__name__, program
+        yield ir_pass.__name__, program
 
 
 def keep_one_copy_per_key(node: Any) -> Any:
@@ -104,27 +104,27 @@ def keep_one_value_per_key(image: Image) -> Image:
 
 def states_of(declaration: Declaration, number: int) -> list[tuple[Any, Any]]:
     """Pairs of reachable and random states on which to compare."""
-    samples = sampled(declaration, number)
+    samples = sample_states(declaration, number)
     if isinstance(declaration.model, QuorumReplicas | ZabStore):
         samples = [evolve(state, nodes=state.nodes.map(keep_one_copy_per_key)) for state in samples]
     if isinstance(getattr(samples[0], "store", None), Image):
         samples = [evolve(state, store=keep_one_value_per_key(state.store)) for state in samples]
-    found = [*reachable(declaration, number), *samples]
-    return list(zip(found, found[1:] + found[:1], strict=True))
+    states = [*reachable(declaration, number), *samples]
+    return list(zip(states, states[1:] + states[:1], strict=True))
 
 
-@pytest.mark.parametrize("instance", [marked(instance) for instance in INSTANCES])
+@pytest.mark.parametrize("instance", [as_param(instance) for instance in INSTANCES])
 @restart_if_outgrown  # a state here may need a wider type than the declaration has guessed
 def test_the_interpreter_agrees_with_cpython_on_library_specs(instance: tuple[str, dict[str, Any]]) -> None:
     """Compares initial states, action outcomes and predicates after every pass."""
-    declaration = declared(*instance)
+    declaration = declare_spec(*instance)
     pairs = states_of(declaration, 12)
-    expected = [by_cpython(declaration, pair) for pair in pairs]
+    expected = [evaluate_in_cpython(declaration, pair) for pair in pairs]
     for name, program in stages(compile_model(declaration)):
         system = InterpretedSystem(program)
         assert Counter(system.initial()) == Counter(ReferenceSystem(declaration).initial())
         for pair, outcomes in zip(pairs, expected, strict=True):
-            assert (name, by_interpreter(system, declaration, pair)) == (name, outcomes)
+            assert (name, evaluate_in_interpreter(system, declaration, pair)) == (name, outcomes)
 
 
 @pytest.mark.parametrize("instance", [
@@ -135,18 +135,18 @@ def test_a_search_on_the_interpreter_matches_the_reference_engine(
     instance: tuple[str, dict[str, Any]],
 ) -> None:
     """States, counts and depth match at every stage, including the last, where guards skip choices."""
-    declaration = declared(*instance)
+    declaration = declare_spec(*instance)
     expected = ExhaustiveSearch(ReferenceSystem(declaration), Checks(), Meter(Budget()))
     counts = expected.run()
     for _, program in stages(compile_model(declaration)):
         search = ExhaustiveSearch(InterpretedSystem(program), Checks(), Meter(Budget()))
-        found = search.run()
-        assert (found.distinct, found.generated, found.depth) == (
+        result = search.run()
+        assert (result.distinct, result.generated, result.depth) == (
             counts.distinct,
             counts.generated,
             counts.depth,
         )
-        assert found.actions == counts.actions
+        assert result.actions == counts.actions
         assert set(search.states) == set(expected.states)
 
 
@@ -156,4 +156,4 @@ PRINTED = ["consensus", "voting", "paxos", "two-phase-commit", "two-phase-commit
 
 @pytest.mark.parametrize("spec", PRINTED)
 def test_the_ir_of_library_specs_matches_the_golden_files(spec: str, golden: Golden) -> None:
-    golden(f"ir/{spec}.txt", format_program(compile_model(declared(spec, {}))))
+    golden(f"ir/{spec}.txt", format_program(compile_model(declare_spec(spec, {}))))

@@ -20,7 +20,7 @@ from checker.lang.errors import SpecError
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.programs.models import load, model_source, model_sources
-from tests.programs.oracles import by_cpython, by_interpreter, reachable, sampled
+from tests.programs.oracles import evaluate_in_cpython, evaluate_in_interpreter, reachable, sample_states
 from tests.programs.random_source import Chance
 
 
@@ -38,38 +38,38 @@ def agree(source: str, folder: Path, states: int) -> bool:
             return False
         raise
     verify(program)
-    found = [*reachable(declaration, states), *sampled(declaration, states)]
-    pairs = list(zip(found, found[1:] + found[:1], strict=True))
-    expected = [by_cpython(declaration, pair) for pair in pairs]
-    for one in (lambda same: same, *PASSES):
-        program = one(program)
+    all_states = [*reachable(declaration, states), *sample_states(declaration, states)]
+    pairs = list(zip(all_states, all_states[1:] + all_states[:1], strict=True))
+    expected = [evaluate_in_cpython(declaration, pair) for pair in pairs]
+    for ir_pass in (lambda same: same, *PASSES):
+        program = ir_pass(program)
         verify(program)
         system = InterpretedSystem(program)
         for pair, outcomes in zip(pairs, expected, strict=True):
-            assert by_interpreter(system, declaration, pair) == outcomes
+            assert evaluate_in_interpreter(system, declaration, pair) == outcomes
     return True
 
 
 @pytest.mark.parametrize("block", range(4))
 def test_seeded_programs_agree_with_cpython(block: int, tmp_path: Path) -> None:
-    compared = [
+    counts = [
         agree(model_source(Chance.seeded(seed)), tmp_path, 4) for seed in range(10 * block, 10 * block + 10)
     ]
-    assert compared.count(False) <= 1
+    assert counts.count(False) <= 1
 
 
 def test_generated_programs_cover_every_node_class(tmp_path: Path) -> None:
-    found: set[type[object]] = set()
+    node_types: set[type[object]] = set()
     for seed in range(200):
-        if found == set(NODES):
+        if node_types == set(NODES):
             return
         try:
             program = compile_model(declare(load(model_source(Chance.seeded(seed)), tmp_path)))
         except SpecError:
             continue
         bodies = [*root_expressions(program), *(function.body for function in program.functions)]
-        found |= {type(node) for body in bodies for node in iter_subexpressions(body)}
-    assert {cls.__name__ for cls in NODES if cls not in found} == set()
+        node_types |= {type(node) for body in bodies for node in iter_subexpressions(body)}
+    assert {cls.__name__ for cls in NODES if cls not in node_types} == set()
 
 
 @given(model_sources())
@@ -89,5 +89,5 @@ def test_programs_drawn_by_hypothesis_agree_with_cpython(tmp_path: Path, source:
 
 def test_many_seeded_programs_agree_with_cpython(tmp_path: Path) -> None:
     """These are larger than the programs that Hypothesis tends to draw."""
-    compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 6) for seed in range(1000, 1000 + 100)]
-    assert compared.count(False) <= 5
+    counts = [agree(model_source(Chance.seeded(seed)), tmp_path, 6) for seed in range(1000, 1000 + 100)]
+    assert counts.count(False) <= 5

@@ -33,7 +33,7 @@ ENVIRONMENT = {
 
 OPTION = UnionType((INT, NoneType()))
 THE_SEQ, THE_SET, THE_BAG, THE_MAP = (
-    Local(name, type=kind) for name, kind in (("seq", SEQ), ("set", SET), ("bag", BAG), ("map", MAP))
+    Local(name, type=type_) for name, type_ in (("seq", SEQ), ("set", SET), ("bag", BAG), ("map", MAP))
 )
 THE_OPTION, THE_NONE = Local("option", type=OPTION), Local("none", type=OPTION)
 STUCK = object()
@@ -197,8 +197,8 @@ def test_a_node_evaluates_to_the_expected_value(case: tuple[Expr, Any]) -> None:
         with pytest.raises(Stuck):
             machine.value(node, ENVIRONMENT)
     else:
-        found = machine.value(node, ENVIRONMENT)
-        assert (type(found), found) == (type(expected), expected)
+        actual = machine.value(node, ENVIRONMENT)
+        assert (type(actual), actual) == (type(expected), expected)
 
 
 def test_a_function_is_applied_to_the_values_of_its_arguments() -> None:
@@ -211,10 +211,10 @@ def test_a_function_is_applied_to_the_values_of_its_arguments() -> None:
 
 
 def test_stuck_reports_the_source_location_and_reason() -> None:
-    place = Location("spec.py", 7, 3)
+    location = Location("spec.py", 7, 3)
     with pytest.raises(Stuck) as caught:
-        Evaluator(PROGRAM).value(nodes.Index(THE_SEQ, number(9), type=INT, at=place), ENVIRONMENT)
+        Evaluator(PROGRAM).value(nodes.Index(THE_SEQ, number(9), type=INT, at=location), ENVIRONMENT)
     assert (caught.value.at, str(caught.value)) == (
-        place,
+        location,
         "spec.py:7:3: IndexError: tuple index out of range",
     )

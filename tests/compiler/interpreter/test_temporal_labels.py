@@ -45,9 +45,9 @@ def test_the_interpreter_gives_the_letters_of_cpython(model: Any, choose: Choose
             assert oracle.atoms_of(state) == letters.atoms_of(state)
             for action, arguments, after in system.successors(state):
                 for inside in (True, False):
-                    found = oracle.marks_of(state, action, arguments, after, inside=inside)
-                    assert found == letters.step(state, action, arguments, after, inside=inside)
-                    seen.add(found)
+                    marks = oracle.marks_of(state, action, arguments, after, inside=inside)
+                    assert marks == letters.step(state, action, arguments, after, inside=inside)
+                    seen.add(marks)
         assert len(seen) > 4
 
 

@@ -98,7 +98,7 @@ WORKING = Literal(Phase.WORKING, type=PHASE)
 READY = Literal(Phase.PREPARED, type=PHASE)
 
 
-def of(name: str, record: Expr = S) -> Field:
+def state_field(name: str, record: Expr = S) -> Field:
     """A field of the state."""
     return Field(record, name, type=FIELDS[name])
 
@@ -132,14 +132,14 @@ PREPARES = Transition(
     "s",
     (Choice("rm", RMS),),
     If(
-        Not(Equal(Get(of("phase"), RM_, type=PHASE), WORKING, type=BOOL), type=BOOL),
+        Not(Equal(Get(state_field("phase"), RM_, type=PHASE), WORKING, type=BOOL), type=BOOL),
         NOTHING,
         some(
             Update(
                 S,
                 (
-                    ("phase", Put(of("phase"), RM_, READY, type=FIELDS["phase"])),
-                    ("sent", SetOperation("|", of("sent"), MakeSet((MESSAGE,), type=FIELDS["sent"]),
+                    ("phase", Put(state_field("phase"), RM_, READY, type=FIELDS["phase"])),
+                    ("sent", SetOperation("|", state_field("sent"), MakeSet((MESSAGE,), type=FIELDS["sent"]),
                                           type=FIELDS["sent"])),
                 ),
                 type=STATE,
@@ -156,8 +156,8 @@ RECEIVES = Transition(
     If(
         Or(
             (
-                Not(Is(of("decision"), NoneType(), type=BOOL), type=BOOL),
-                Not(Member(MESSAGE, of("sent"), type=BOOL), type=BOOL),
+                Not(Is(state_field("decision"), NoneType(), type=BOOL), type=BOOL),
+                Not(Member(MESSAGE, state_field("sent"), type=BOOL), type=BOOL),
             ),
             type=BOOL,
         ),
@@ -165,7 +165,7 @@ RECEIVES = Transition(
         some(
             Update(
                 S,
-                (("heard", SetOperation("|", of("heard"), MakeSet((RM_,), type=FIELDS["heard"]),
+                (("heard", SetOperation("|", state_field("heard"), MakeSet((RM_,), type=FIELDS["heard"]),
                                         type=FIELDS["heard"])),),
                 type=STATE,
             )
@@ -180,7 +180,7 @@ MAY_COMMIT = Function(
     Quantifier(
         "all",
         (For("rm", Every(type=SetType(RMS))),),
-        Member(RM_, of("heard"), type=BOOL),
+        Member(RM_, state_field("heard"), type=BOOL),
         type=BOOL,
     ),
     "TwoPhase.may_commit",
@@ -192,7 +192,7 @@ COMMITS = Transition(
     (),
     If(
         And(
-            (Is(of("decision"), NoneType(), type=BOOL), Call("may_commit", (S,), type=BOOL)),
+            (Is(state_field("decision"), NoneType(), type=BOOL), Call("may_commit", (S,), type=BOOL)),
             type=BOOL,
         ),
         some(Update(S, (("decision", Coerce(READY, type=DECISION)),), type=STATE)),
@@ -207,8 +207,8 @@ HEARD_HAVE_PREPARED = Predicate(
     ("s",),
     Quantifier(
         "all",
-        (For("rm", of("heard")),),
-        Equal(Get(of("phase"), RM_, type=PHASE), READY, type=BOOL),
+        (For("rm", state_field("heard")),),
+        Equal(Get(state_field("phase"), RM_, type=PHASE), READY, type=BOOL),
         type=BOOL,
     ),
 )

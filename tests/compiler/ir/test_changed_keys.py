@@ -35,21 +35,21 @@ EACH = For("rm", Every(type=SetType(RMS)))
 LEADS = Equal(Put(BEFORE, RM_, READY, type=PHASES), AFTER, type=BOOL)
 
 
-def asking(question: Expr) -> Program:
+def with_function(question: Expr) -> Program:
     function = Function("asks", (Variable("before", PHASES), Variable("after", PHASES)), question, "asks")
     return evolve(PROGRAM, functions=(*PROGRAM.functions, function))
 
 
 def test_the_pass_preserves_the_result() -> None:
     """Checked for all pairs of maps: equal ones, and those that differ at one key or at both."""
-    program = asking(Quantifier("any", (EACH,), LEADS, type=BOOL))
+    program = with_function(Quantifier("any", (EACH,), LEADS, type=BOOL))
     narrowed = filter_changed_keys(program)
     verify(narrowed)
     assert narrowed != program
     maps = [Map(dict(zip((RM(1), RM(2)), phases, strict=True))) for phases in product(Phase, repeat=2)]
     answers = [
-        [Evaluator(one).function("asks")(*pair) for pair in product(maps, maps)]
-        for one in (program, narrowed)
+        [Evaluator(version).function("asks")(*pair) for pair in product(maps, maps)]
+        for version in (program, narrowed)
     ]
     assert answers[0] == answers[1]
     assert sum(answers[0]) == 7
@@ -58,7 +58,7 @@ def test_the_pass_preserves_the_result() -> None:
 def test_the_pass_shadows_no_variable_of_the_spec() -> None:
     guard = Local("same_map_1", type=BOOL)
     guarded = Quantifier("any", (EACH,), And((guard, LEADS), type=BOOL), type=BOOL)
-    program = asking(Let(guard.name, Literal(False, type=BOOL), guarded, type=BOOL))
+    program = with_function(Let(guard.name, Literal(False, type=BOOL), guarded, type=BOOL))
     ready = Map.fill((RM(1), RM(2)), Phase.PREPARED)
     assert filter_changed_keys(program) != program
     assert Evaluator(filter_changed_keys(program)).function("asks")(ready, ready) is False
@@ -74,4 +74,4 @@ def test_the_pass_shadows_no_variable_of_the_spec() -> None:
     ids=["all keys", "an error at another key", "a map of the quantifier"],
 )
 def test_other_quantifiers_are_unchanged(question: Expr) -> None:
-    assert filter_changed_keys(asking(question)) == asking(question)
+    assert filter_changed_keys(with_function(question)) == with_function(question)

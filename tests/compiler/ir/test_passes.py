@@ -35,7 +35,18 @@ from checker.compiler.ir.printer import format_definition, format_expression
 from checker.compiler.ir.program import Choice, Function, Predicate, Program, Variable
 from checker.lang.types import IntType, MapType, NoneType, SeqType, SetType, TupleType, UnionType
 from tests.compiler.ir import samples
-from tests.compiler.ir.samples import NOTHING, PHASE, PREPARES, PROGRAM, RESULT, RMS, STATE, S, of, some
+from tests.compiler.ir.samples import (
+    NOTHING,
+    PHASE,
+    PREPARES,
+    PROGRAM,
+    RESULT,
+    RMS,
+    STATE,
+    S,
+    some,
+    state_field,
+)
 from tests.compiler.ir.verifier import verify
 
 TRUE, FALSE = (Literal(value, type=BOOL) for value in (True, False))
@@ -48,14 +59,14 @@ def rm(name: str) -> Local:
 
 def ready(name: str) -> Expr:
     """A condition on one resource manager."""
-    return Equal(nodes.Get(of("phase"), rm(name), type=PHASE), samples.READY, type=BOOL)
+    return Equal(nodes.Get(state_field("phase"), rm(name), type=PHASE), samples.READY, type=BOOL)
 
 
-def both(*conditions: Expr) -> Expr:
+def conjoin(*conditions: Expr) -> Expr:
     return And(conditions, type=BOOL)
 
 
-def negated(condition: Expr) -> Expr:
+def negate(condition: Expr) -> Expr:
     return nodes.Not(condition, type=BOOL)
 
 
@@ -63,7 +74,7 @@ def number(value: int) -> Expr:
     return Literal(value, type=INT)
 
 
-HEARD = of("heard")
+HEARD = state_field("heard")
 STUCK_SET = nodes.If(STUCK, HEARD, HEARD, type=HEARD.type)
 
 
@@ -78,8 +89,8 @@ def through(one: Any, body: Expr) -> str:
 
 def test_every_pass_produces_valid_ir() -> None:
     program = PROGRAM
-    for one in PASSES:
-        program = one(program)
+    for ir_pass in PASSES:
+        program = ir_pass(program)
         verify(program)
     assert program == optimise(PROGRAM)
 
@@ -91,7 +102,7 @@ EMPTY = Literal(frozenset(), type=HEARD.type)
 NUMBERS = Literal((1, 2, 3), type=SeqType(INT, None))
 
 
-def same(left: Expr, right: Expr) -> Expr:
+def equal(left: Expr, right: Expr) -> Expr:
     return Equal(left, right, type=BOOL)
 
 
@@ -100,33 +111,33 @@ def arithmetic(operator: Any, left: Expr, right: Expr) -> Expr:
 
 
 FOLDED: list[tuple[Expr, str]] = [
-    (same(samples.RMS_CONSTANT, number(2)), "True"),
-    (same(arithmetic("+", number(1), number(2)), number(3)), "True"),
-    (same(arithmetic("//", number(1), number(0)), number(3)), "1 // 0 == 3"),
-    (both(TRUE, same(HEARD, EMPTY)), "s.heard == {}"),
-    (both(same(HEARD, EMPTY), FALSE), "False"),
-    (both(STUCK, FALSE), 'stuck("boom") and False'),
-    (both(FALSE, STUCK), "False"),
-    (Or((same(HEARD, EMPTY), TRUE, STUCK), type=BOOL), "True"),
-    (If(TRUE, same(HEARD, EMPTY), STUCK, type=BOOL), "s.heard == {}"),
-    (If(same(HEARD, EMPTY), FALSE, TRUE, type=BOOL), "s.heard != {}"),
-    (nodes.Let("x", number(2), same(X, arithmetic("*", number(1), X)), type=BOOL), "True"),
+    (equal(samples.RMS_CONSTANT, number(2)), "True"),
+    (equal(arithmetic("+", number(1), number(2)), number(3)), "True"),
+    (equal(arithmetic("//", number(1), number(0)), number(3)), "1 // 0 == 3"),
+    (conjoin(TRUE, equal(HEARD, EMPTY)), "s.heard == {}"),
+    (conjoin(equal(HEARD, EMPTY), FALSE), "False"),
+    (conjoin(STUCK, FALSE), 'stuck("boom") and False'),
+    (conjoin(FALSE, STUCK), "False"),
+    (Or((equal(HEARD, EMPTY), TRUE, STUCK), type=BOOL), "True"),
+    (If(TRUE, equal(HEARD, EMPTY), STUCK, type=BOOL), "s.heard == {}"),
+    (If(equal(HEARD, EMPTY), FALSE, TRUE, type=BOOL), "s.heard != {}"),
+    (nodes.Let("x", number(2), equal(X, arithmetic("*", number(1), X)), type=BOOL), "True"),
     (nodes.Let("x", nodes.Length(HEARD, type=INT), TRUE, type=BOOL), "True"),
     (nodes.Let("x", nodes.Index(NUMBERS, number(7), type=INT), TRUE, type=BOOL), "let x = [1, 2, 3][7] in True"),
-    (nodes.Let("x", nodes.Length(HEARD, type=INT), same(X, number(0)), type=BOOL), "let x = len(s.heard) in x == 0"),
+    (nodes.Let("x", nodes.Length(HEARD, type=INT), equal(X, number(0)), type=BOOL), "let x = len(s.heard) in x == 0"),
     (nodes.Is(nodes.Coerce(samples.READY, type=samples.DECISION), PHASE, type=BOOL), "True"),
     (nodes.Is(nodes.Coerce(samples.READY, type=samples.DECISION), NoneType(), type=BOOL), "False"),
-    (same(nodes.As(nodes.Coerce(samples.READY, type=samples.DECISION), type=PHASE), samples.READY), "True"),
-    (same(nodes.SetOperation("|", EMPTY, HEARD, type=HEARD.type), HEARD), "s.heard == s.heard"),
-    (same(nodes.SetOperation("-", EMPTY, HEARD, type=HEARD.type), HEARD), "{} - s.heard == s.heard"),
+    (equal(nodes.As(nodes.Coerce(samples.READY, type=samples.DECISION), type=PHASE), samples.READY), "True"),
+    (equal(nodes.SetOperation("|", EMPTY, HEARD, type=HEARD.type), HEARD), "s.heard == s.heard"),
+    (equal(nodes.SetOperation("-", EMPTY, HEARD, type=HEARD.type), HEARD), "{} - s.heard == s.heard"),
     (Quantifier("any", (For("r", HEARD), Where(FALSE)), STUCK, type=BOOL), "False"),
     (Quantifier("all", (For("r", EMPTY),), STUCK, type=BOOL), "True"),
     (Quantifier("any", (For("r", STUCK_SET), Where(FALSE)), TRUE, type=BOOL),
      'any r in (if stuck("boom") then s.heard else s.heard), where False: True'),
     (Quantifier("all", (For("r", HEARD), Where(TRUE)), ready("r"), type=BOOL), "all r in s.heard: s.phase[r] == PREPARED"),
-    (same(nodes.Item(nodes.MakeTuple((number(1), nodes.Length(HEARD, type=INT)), type=TupleType((INT, INT))), 1,
+    (equal(nodes.Item(nodes.MakeTuple((number(1), nodes.Length(HEARD, type=INT)), type=TupleType((INT, INT))), 1,
                      type=INT), number(0)), "len(s.heard) == 0"),
-    (same(nodes.Item(nodes.MakeTuple((nodes.Index(NUMBERS, number(9), type=INT), number(2)),
+    (equal(nodes.Item(nodes.MakeTuple((nodes.Index(NUMBERS, number(9), type=INT), number(2)),
                                      type=TupleType((INT, INT))), 1, type=INT), number(0)), "([1, 2, 3][9], 2).1 == 0"),
 ]  # fmt: skip
 
@@ -141,7 +152,7 @@ def test_constant_folding_preserves_errors(case: tuple[Expr, str]) -> None:
 def test_a_constant_that_holds_a_sort_member_is_not_folded() -> None:
     """A literal may not name a sort member."""
     constant = nodes.Constant("leader", type=RMS)
-    body = Quantifier("any", (For("r", HEARD),), same(rm("r"), constant), type=BOOL)
+    body = Quantifier("any", (For("r", HEARD),), equal(rm("r"), constant), type=BOOL)
     program = evolve(PROGRAM, constants=(*PROGRAM.constants, ("leader", RMS, samples.RM(1))),
                      properties=(Predicate("asked", "always", ("s",), body),))  # fmt: skip
     assert fold_constants(program).properties[0].body == body
@@ -153,18 +164,18 @@ A, B = For("a", HEARD), For("b", HEARD)
 STUCK_B = For("b", STUCK_SET)
 
 SPLIT: list[tuple[Expr, str]] = [
-    (Quantifier("any", (A, B), both(ready("a"), ready("b")), type=BOOL),
+    (Quantifier("any", (A, B), conjoin(ready("a"), ready("b")), type=BOOL),
      "any a in s.heard, where s.phase[a] == PREPARED, b in s.heard: s.phase[b] == PREPARED"),
-    (Quantifier("all", (A, B), Or((negated(ready("a")), ready("b")), type=BOOL), type=BOOL),
+    (Quantifier("all", (A, B), Or((negate(ready("a")), ready("b")), type=BOOL), type=BOOL),
      "all a in s.heard, where s.phase[a] == PREPARED, b in s.heard: s.phase[b] == PREPARED"),
-    (Quantifier("all", (A, B), negated(both(ready("a"), ready("b"))), type=BOOL),
+    (Quantifier("all", (A, B), negate(conjoin(ready("a"), ready("b"))), type=BOOL),
      "all a in s.heard, where s.phase[a] == PREPARED, b in s.heard: s.phase[b] != PREPARED"),
-    (Quantifier("any", (A, B, Where(both(ready("b"), ready("a")))), TRUE, type=BOOL),
+    (Quantifier("any", (A, B, Where(conjoin(ready("b"), ready("a")))), TRUE, type=BOOL),
      "any a in s.heard, where s.phase[a] == PREPARED, b in s.heard, where s.phase[b] == PREPARED: True"),
     (Quantifier("any", (A, STUCK_B, Where(ready("a"))), TRUE, type=BOOL),
      'any a in s.heard, b in (if stuck("boom") then s.heard else s.heard), where s.phase[a] == PREPARED: True'),
     (Quantifier("any", (A, B, Where(STUCK)), TRUE, type=BOOL), 'any a in s.heard, b in s.heard, where stuck("boom"): True'),
-    (Quantifier("any", (A, B, Where(both(STUCK, ready("a")))), TRUE, type=BOOL),
+    (Quantifier("any", (A, B, Where(conjoin(STUCK, ready("a")))), TRUE, type=BOOL),
      'any a in s.heard, b in s.heard, where stuck("boom"), where s.phase[a] == PREPARED: True'),
     (Quantifier("any", (A, With("x", number(1)), Where(STUCK)), TRUE, type=BOOL),
      'any a in s.heard, where stuck("boom"), x = 1: True'),
@@ -183,10 +194,10 @@ def test_conditions_move_out_of_inner_loops_unless_something_may_be_stuck(case: 
 # -- hoist_guards ---------------------------------------------------------------------------------
 
 
-def hoisted(test: Expr, domain: Expr | None = None, kind: Any = RMS) -> str:
+def hoist(test: Expr, domain: Expr | None = None, type_: Any = RMS) -> str:
     """Run `hoist_guards` on an action with two choices that is disabled if `test` holds, and print its body."""
     body = If(test, NOTHING, some(S), type=RESULT)
-    action = evolve(PREPARES, choices=(Choice("a", RMS), Choice("b", kind, domain)), body=body)
+    action = evolve(PREPARES, choices=(Choice("a", RMS), Choice("b", type_, domain)), body=body)
     before = evolve(PROGRAM, actions=(action,))
     verify(before)
     after = hoist_guards(before)
@@ -194,12 +205,12 @@ def hoisted(test: Expr, domain: Expr | None = None, kind: Any = RMS) -> str:
     return format_definition(after.actions[0]).partition("\n")[2]
 
 
-UNDECIDED = nodes.Is(of("decision"), NoneType(), type=BOOL)
+UNDECIDED = nodes.Is(state_field("decision"), NoneType(), type=BOOL)
 
 
 def test_a_condition_is_evaluated_as_soon_as_its_choices_are_made() -> None:
     """A condition on the state comes first, one on the first choice follows that choice, and the rest stay."""
-    assert hoisted(Or((negated(UNDECIDED), ready("b"), ready("a")), type=BOOL)) == (
+    assert hoist(Or((negate(UNDECIDED), ready("b"), ready("a")), type=BOOL)) == (
         "  guard knowing state: s.decision is None\n"
         "  guard knowing a: s.phase[a] != PREPARED\n"
         "  if s.phase[b] == PREPARED then None else s"
@@ -208,24 +219,24 @@ def test_a_condition_is_evaluated_as_soon_as_its_choices_are_made() -> None:
 
 def test_a_condition_that_may_be_stuck_is_not_hoisted_and_nor_are_later_ones() -> None:
     """Otherwise a guard would return where Python raises."""
-    assert hoisted(Or((STUCK, ready("a")), type=BOOL)) == (
+    assert hoist(Or((STUCK, ready("a")), type=BOOL)) == (
         '  if stuck("boom") or s.phase[a] == PREPARED then None else s'
     )
 
 
 def test_no_condition_moves_in_front_of_a_domain_that_may_be_stuck() -> None:
     """Python computes the domain first, and raises there."""
-    assert hoisted(ready("a"), STUCK_SET) == "  if s.phase[a] == PREPARED then None else s"
-    assert hoisted(ready("a"), HEARD).startswith("  guard knowing a: s.phase[a] != PREPARED")
+    assert hoist(ready("a"), STUCK_SET) == "  if s.phase[a] == PREPARED then None else s"
+    assert hoist(ready("a"), HEARD).startswith("  guard knowing a: s.phase[a] != PREPARED")
 
 
 def test_no_condition_moves_in_front_of_a_domain_that_may_leave_bounds() -> None:
     """A domain with a value outside its parameter's type is an error, even if the action is disabled."""
     digits = Literal(frozenset({1}), type=SetType(INT))
-    assert hoisted(ready("a"), digits, INT).startswith("  guard")
-    assert not hoisted(ready("a"), digits, IntType(0, 3)).startswith("  guard")
+    assert hoist(ready("a"), digits, INT).startswith("  guard")
+    assert not hoist(ready("a"), digits, IntType(0, 3)).startswith("  guard")
     narrow = Literal(frozenset({1}), type=SetType(IntType(0, 2)))
-    assert hoisted(ready("a"), narrow, IntType(0, 3)).startswith("  guard")
+    assert hoist(ready("a"), narrow, IntType(0, 3)).startswith("  guard")
 
 
 # -- drop_unused ----------------------------------------------------------------------------------
@@ -235,17 +246,17 @@ def test_unreachable_functions_are_dropped() -> None:
     inner = Function("inner", (), TRUE, "inner")
     outer = Function("outer", (), nodes.Call("inner", (), type=BOOL), "outer")
     lost = Function("lost", (), nodes.Call("outer", (), type=BOOL), "lost")
-    asked = Predicate("asked", "final", ("s",), nodes.Call("outer", (), type=BOOL))
-    program = evolve(PROGRAM, functions=(*PROGRAM.functions, lost, inner, outer), final=(asked,))
+    predicate = Predicate("asked", "final", ("s",), nodes.Call("outer", (), type=BOOL))
+    program = evolve(PROGRAM, functions=(*PROGRAM.functions, lost, inner, outer), final=(predicate,))
     assert [f.name for f in drop_unused(program).functions] == ["may_commit", "inner", "outer"]
 
 
 def test_a_function_that_only_a_guard_or_a_domain_calls_stays() -> None:
     call = nodes.Call("asked", (), type=BOOL)
-    asked = Function("asked", (), TRUE, "asked")
+    function = Function("asked", (), TRUE, "asked")
     domain = Choice("r", RMS, If(call, HEARD, HEARD, type=HEARD.type))
     for change in ({"guards": ((0, call),)}, {"choices": (domain,)}):
-        program = evolve(PROGRAM, functions=(asked,), actions=(evolve(PREPARES, **change),))
+        program = evolve(PROGRAM, functions=(function,), actions=(evolve(PREPARES, **change),))
         assert [f.name for f in drop_unused(program).functions] == ["asked"]
 
 
@@ -277,7 +288,7 @@ def test_a_lookup_is_safe_only_if_the_key_is_known_to_be_in_range() -> None:
 def test_a_variable_that_ranges_over_a_type_is_within_its_bounds() -> None:
     """So is a variable that ranges over a collection known to be within its bounds."""
     d = Local("d", type=DIGIT)
-    body = same(at(d), number(0))
+    body = equal(at(d), number(0))
     every = Quantifier("all", (For("d", Every(type=SetType(DIGIT))),), body, type=BOOL)
     held = Quantifier("all", (For("d", Local("held", type=SetType(DIGIT))),), body, type=BOOL)
     assert not facts().may_be_stuck(every, frozenset())
@@ -285,16 +296,16 @@ def test_a_variable_that_ranges_over_a_type_is_within_its_bounds() -> None:
     assert not facts().may_be_stuck(held, frozenset({"held"}))
 
 
-DECISION = of("decision")
+DECISION = state_field("decision")
 DECIDED = nodes.Is(DECISION, PHASE, type=BOOL)
-READY = same(nodes.As(DECISION, type=PHASE), samples.READY)
+READY = equal(nodes.As(DECISION, type=PHASE), samples.READY)
 
 
 @pytest.mark.parametrize("safe", [
-    both(DECIDED, READY),
-    both(negated(UNDECIDED), READY),
+    conjoin(DECIDED, READY),
+    conjoin(negate(UNDECIDED), READY),
     Or((UNDECIDED, READY), type=BOOL),
-    Or((negated(DECIDED), READY), type=BOOL),
+    Or((negate(DECIDED), READY), type=BOOL),
     If(DECIDED, READY, TRUE, type=BOOL),
     If(UNDECIDED, TRUE, READY, type=BOOL),
     Quantifier("any", (For("r", HEARD), Where(DECIDED)), READY, type=BOOL),
@@ -306,11 +317,11 @@ def test_a_union_cast_is_safe_after_a_type_test(safe: Expr) -> None:
 
 @pytest.mark.parametrize("unsafe", [
     READY,
-    both(READY, DECIDED),
-    both(UNDECIDED, READY),
+    conjoin(READY, DECIDED),
+    conjoin(UNDECIDED, READY),
     Or((DECIDED, READY), type=BOOL),
     If(UNDECIDED, READY, TRUE, type=BOOL),
-    both(Or((DECIDED, UNDECIDED), type=BOOL), READY),
+    conjoin(Or((DECIDED, UNDECIDED), type=BOOL), READY),
     Quantifier("any", (Where(READY), Where(DECIDED)), TRUE, type=BOOL),
 ])  # fmt: skip
 def test_a_union_cast_is_unsafe_without_the_right_type_test(unsafe: Expr) -> None:
@@ -340,7 +351,7 @@ def test_lengths_are_known_to_be_non_negative() -> None:
 
 
 def test_whether_a_call_may_be_stuck_depends_on_its_arguments() -> None:
-    body = same(nodes.Get(Fill(), Local("k", type=DIGIT), type=INT), number(0))
+    body = equal(nodes.Get(Fill(), Local("k", type=DIGIT), type=INT), number(0))
     program = evolve(PROGRAM, functions=(Function("look", (Variable("k", DIGIT),), body, "look"),))
 
     def call(argument: Expr) -> Expr:

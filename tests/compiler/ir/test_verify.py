@@ -46,7 +46,7 @@ from checker.compiler.ir.traversal import NODES
 from checker.lang.errors import InternalError
 from checker.lang.types import IntType, NoneType, SeqType, SetType, TupleType, UnionType
 from tests.compiler.ir import samples
-from tests.compiler.ir.samples import NUMBER, PROGRAM, RMS, RMS_CONSTANT, S, of
+from tests.compiler.ir.samples import NUMBER, PROGRAM, RMS, RMS_CONSTANT, S, state_field
 from tests.compiler.ir.verifier import RULES, verify
 
 TRUE = Literal(True, type=BOOL)
@@ -63,12 +63,12 @@ def test_a_valid_program_is_accepted() -> None:
     verify(PROGRAM)
 
 
-def holding(body: Expr) -> Any:
+def with_property(body: Expr) -> Any:
     """The sample program with one property, which has the given body."""
     return evolve(PROGRAM, properties=(Predicate("asked", "always", ("s",), body),))
 
 
-def about(value: Expr) -> Expr:
+def condition_on(value: Expr) -> Expr:
     """A boolean expression that contains `value`."""
     return Equal(value, value, type=BOOL)
 
@@ -79,8 +79,8 @@ def fold(body: Expr, until: Expr | None = None) -> Expr:
     return Fold(("a",), (NUMBER,), "i", domain, until, body, type=TupleType((INT,)))
 
 
-def local(name: str, kind: Any = INT) -> Local:
-    return Local(name, type=kind)
+def local(name: str, type_: Any = INT) -> Local:
+    return Local(name, type=type_)
 
 
 ACCEPTED = {
@@ -88,12 +88,12 @@ ACCEPTED = {
     "fold": Equal(fold(MakeTuple((Arithmetic("+", local("a"), local("i"), type=INT),), type=TupleType((INT,))),
                        Less(local("a"), NUMBER, False, type=BOOL)),
                   MakeTuple((NUMBER,), type=TupleType((INT,))), type=BOOL),
-    "with": Quantifier("any", (For("r", of("heard")), With("x", NUMBER),
+    "with": Quantifier("any", (For("r", state_field("heard")), With("x", NUMBER),
                                Where(Equal(local("x"), NUMBER, type=BOOL))), TRUE, type=BOOL),
-    "count": Equal(Aggregate("count", (For("r", of("heard")),), None, type=INT), NUMBER, type=BOOL),
+    "count": Equal(Aggregate("count", (For("r", state_field("heard")),), None, type=INT), NUMBER, type=BOOL),
     "lexicographic": Less(MakeTuple((NUMBER, NUMBER), type=PAIR), MakeTuple((NUMBER, NUMBER), type=PAIR), True,
                           type=BOOL),
-    "as": Equal(As(of("decision"), type=samples.PHASE), samples.READY, type=BOOL),
+    "as": Equal(As(state_field("decision"), type=samples.PHASE), samples.READY, type=BOOL),
     "bounds of integers": Equal(Literal(5, type=IntType(0, 9)), NUMBER, type=BOOL),
 }  # fmt: skip
 
@@ -101,62 +101,62 @@ ACCEPTED = {
 @pytest.mark.parametrize("name", ACCEPTED)
 def test_well_typed_expressions_are_accepted(name: str) -> None:
     """Covers each form, with the names that it binds."""
-    verify(holding(ACCEPTED[name]))
+    verify(with_property(ACCEPTED[name]))
 
 
 REFUSED: dict[str, tuple[Expr, str]] = {
-    "unknown name": (about(local("x")), "`x` is not known here"),
-    "name out of scope": (And((Quantifier("any", (For("r", of("heard")),), TRUE, type=BOOL),
-                               about(local("r", RMS))), type=BOOL), "`r` is not known here"),
-    "a name before it is bound": (Quantifier("any", (Where(about(local("r", RMS))), For("r", of("heard"))),
+    "unknown name": (condition_on(local("x")), "`x` is not known here"),
+    "name out of scope": (And((Quantifier("any", (For("r", state_field("heard")),), TRUE, type=BOOL),
+                               condition_on(local("r", RMS))), type=BOOL), "`r` is not known here"),
+    "a name before it is bound": (Quantifier("any", (Where(condition_on(local("r", RMS))), For("r", state_field("heard"))),
                                              TRUE, type=BOOL), "`r` is not known here"),
     "the item in the condition of a loop": (
-        about(fold(MakeTuple((NUMBER,), type=TupleType((INT,))), about(local("i")))), "`i` is not known here"),
-    "another type for a name": (Let("x", NUMBER, about(local("x", BOOL)), type=BOOL), "and should be int"),
+        condition_on(fold(MakeTuple((NUMBER,), type=TupleType((INT,))), condition_on(local("i")))), "`i` is not known here"),
+    "another type for a name": (Let("x", NUMBER, condition_on(local("x", BOOL)), type=BOOL), "and should be int"),
     "bound twice": (Let("s", NUMBER, TRUE, type=BOOL), "`s` is bound twice"),
-    "bound twice side by side": (Quantifier("any", (For("r", of("heard")), For("r", of("heard"))), TRUE,
+    "bound twice side by side": (Quantifier("any", (For("r", state_field("heard")), For("r", state_field("heard"))), TRUE,
                                             type=BOOL), "`r` is bound twice"),
-    "unknown constant": (about(Constant("nodes", type=INT)), "no constant `nodes`"),
+    "unknown constant": (condition_on(Constant("nodes", type=INT)), "no constant `nodes`"),
     "unknown function": (Call("may_abort", (S,), type=BOOL), "no function `may_abort`"),
     "too few arguments": (Call("may_commit", (), type=BOOL), "takes 1 arguments"),
     "wrong argument": (Call("may_commit", (NUMBER,), type=BOOL), "the argument s is of type int"),
-    "wrong result": (about(Call("may_commit", (S,), type=INT)), "the node's type is int"),
-    "an identity": (about(Literal(samples.RM(1), type=RMS)), "identity of a sort"),
-    "an identity inside": (about(Literal(frozenset({samples.RM(1)}), type=SetType(RMS))), "identity of a sort"),
-    "a literal of another type": (about(Literal(True, type=INT)), "True is no value of int"),
+    "wrong result": (condition_on(Call("may_commit", (S,), type=INT)), "the node's type is int"),
+    "an identity": (condition_on(Literal(samples.RM(1), type=RMS)), "identity of a sort"),
+    "an identity inside": (condition_on(Literal(frozenset({samples.RM(1)}), type=SetType(RMS))), "identity of a sort"),
+    "a literal of another type": (condition_on(Literal(True, type=INT)), "True is no value of int"),
     "a test that is none": (If(NUMBER, TRUE, TRUE, type=BOOL), "the condition is of type int"),
-    "branches of two types": (about(If(TRUE, NUMBER, samples.READY, type=INT)), "where it does not is of type Phase"),
+    "branches of two types": (condition_on(If(TRUE, NUMBER, samples.READY, type=INT)), "where it does not is of type Phase"),
     "not of a number": (Not(NUMBER, type=BOOL), "the operand is of type int"),
     "and of nothing": (And((), type=BOOL), "no operands"),
     "equality of two types": (Equal(NUMBER, TRUE, type=BOOL), "the right side is of type bool"),
     "order of members": (Less(samples.READY, samples.WORKING, True, type=BOOL), "Phase has no order"),
-    "a computed integer with bounds": (about(Arithmetic("+", NUMBER, NUMBER, type=IntType(0, 3))),
+    "a computed integer with bounds": (condition_on(Arithmetic("+", NUMBER, NUMBER, type=IntType(0, 3))),
                                        "a computed integer has the type int"),
-    "unknown field": (about(Field(S, "phases", type=INT)), "State has no field phases"),
-    "a field at another type": (about(Field(S, "phase", type=INT)), "the node's type is int"),
-    "a field of no record": (about(Field(NUMBER, "phase", type=INT)), "which is no RecordType"),
-    "a field changed twice": (about(Update(S, (("heard", of("heard")), ("heard", of("heard"))),
+    "unknown field": (condition_on(Field(S, "phases", type=INT)), "State has no field phases"),
+    "a field at another type": (condition_on(Field(S, "phase", type=INT)), "the node's type is int"),
+    "a field of no record": (condition_on(Field(NUMBER, "phase", type=INT)), "which is no RecordType"),
+    "a field changed twice": (condition_on(Update(S, (("heard", state_field("heard")), ("heard", state_field("heard"))),
                                             type=samples.STATE)), "it changes a field twice"),
-    "a field changed to another type": (about(Update(S, (("heard", NUMBER),), type=samples.STATE)),
+    "a field changed to another type": (condition_on(Update(S, (("heard", NUMBER),), type=samples.STATE)),
                                         "the new heard is of type int"),
-    "is none of the options": (Is(of("decision"), INT, type=BOOL), "int is no option"),
+    "is none of the options": (Is(state_field("decision"), INT, type=BOOL), "int is no option"),
     "is of no union": (Is(NUMBER, INT, type=BOOL), "which is no UnionType"),
-    "as none of the options": (about(As(of("decision"), type=INT)), "int is no option"),
-    "a coercion that does not fit": (about(Coerce(of("decision"), type=samples.PHASE)),
+    "as none of the options": (condition_on(As(state_field("decision"), type=INT)), "int is no option"),
+    "a coercion that does not fit": (condition_on(Coerce(state_field("decision"), type=samples.PHASE)),
                                      "values of Phase | None are not all of Phase"),
-    "an item beyond a tuple": (about(Item(MakeTuple((NUMBER,), type=TupleType((INT,))), 1, type=INT)),
+    "an item beyond a tuple": (condition_on(Item(MakeTuple((NUMBER,), type=TupleType((INT,))), 1, type=INT)),
                                "has no item 1"),
-    "a range with step 0": (about(Range(NUMBER, NUMBER, 0, type=NUMBERS)), "its step is 0"),
-    "the length of a number": (about(Length(NUMBER, type=INT)), "int is no collection"),
-    "every integer": (about(Every(type=SetType(INT))), "int has no bounds"),
+    "a range with step 0": (condition_on(Range(NUMBER, NUMBER, 0, type=NUMBERS)), "its step is 0"),
+    "the length of a number": (condition_on(Length(NUMBER, type=INT)), "int is no collection"),
+    "every integer": (condition_on(Every(type=SetType(INT))), "int has no bounds"),
     "a comprehension of no collection": (
-        about(Comprehension((For("r", of("heard")),), NUMBER, type=INT)), "int is no set, sequence or bag"),
+        condition_on(Comprehension((For("r", state_field("heard")),), NUMBER, type=INT)), "int is no set, sequence or bag"),
     "an element of another type": (
-        about(Comprehension((For("r", of("heard")),), NUMBER, type=SetType(RMS))), "the element is of type int"),
+        condition_on(Comprehension((For("r", state_field("heard")),), NUMBER, type=SetType(RMS))), "the element is of type int"),
     "over no collection": (Quantifier("all", (For("r", NUMBER),), TRUE, type=BOOL), "int is no collection"),
-    "a count with a body": (about(Aggregate("count", (), NUMBER, type=INT)), "a count with a wrong body"),
-    "a sum with a default": (about(Aggregate("sum", (), NUMBER, NUMBER, type=INT)), "a sum has no default"),
-    "a loop whose body is something else": (about(fold(NUMBER)), "the body is of type int"),
+    "a count with a body": (condition_on(Aggregate("count", (), NUMBER, type=INT)), "a count with a wrong body"),
+    "a sum with a default": (condition_on(Aggregate("sum", (), NUMBER, NUMBER, type=INT)), "a sum has no default"),
+    "a loop whose body is something else": (condition_on(fold(NUMBER)), "the body is of type int"),
 }  # fmt: skip
 
 
@@ -165,13 +165,13 @@ def test_invalid_expressions_are_refused(name: str) -> None:
     """Each rule has a case, and the message names the problem."""
     expression, message = REFUSED[name]
     with pytest.raises(InternalError, match=re.escape(message)):
-        verify(holding(expression))
+        verify(with_property(expression))
 
 
 def test_the_error_shows_the_node_in_its_function() -> None:
     """The printed function has the offending node marked."""
     with pytest.raises(InternalError) as caught:
-        verify(holding(And((TRUE, Not(NUMBER, type=BOOL)), type=BOOL)))
+        verify(with_property(And((TRUE, Not(NUMBER, type=BOOL)), type=BOOL)))
     assert str(caught.value).partition("wrong at ")[2] == (
         "Not: the operand is of type int, and should be of bool\n\nalways asked(s: State)\n  True and ⟦not 3⟧"
     )
@@ -183,8 +183,8 @@ def action(**changes: Any) -> Any:
 
 
 def test_a_guard_can_use_only_earlier_choices() -> None:
-    guard = about(local("rm", RMS))
-    verify(action(guards=((1, guard), (0, about(of("heard"))))))
+    guard = condition_on(local("rm", RMS))
+    verify(action(guards=((1, guard), (0, condition_on(state_field("heard"))))))
     with pytest.raises(InternalError, match="`rm` is not known here"):
         verify(action(guards=((0, guard),)))
     with pytest.raises(InternalError, match="more choices than there are"):
@@ -197,8 +197,8 @@ WRONG_PROGRAMS: dict[str, tuple[Any, str]] = {
     "an action without a state": (action(state=None), "actions do"),
     "a body that is a state": (action(body=S), "should be of State | None"),
     "a choice over no collection": (action(choices=(Choice("rm", RMS, NUMBER),)), "no collection"),
-    "a choice of another type": (action(choices=(Choice("rm", RMS, of("sent")),)), "its domain holds Prepared"),
-    "subsets that are no sets": (action(choices=(Choice("rm", RMS, of("heard"), True),)), "and no set"),
+    "a choice of another type": (action(choices=(Choice("rm", RMS, state_field("sent")),)), "its domain holds Prepared"),
+    "subsets that are no sets": (action(choices=(Choice("rm", RMS, state_field("heard"), True),)), "and no set"),
     "two actions of one name": (evolve(PROGRAM, actions=(samples.PREPARES, samples.PREPARES)), "rm_prepares"),
     "a function with no name in C": (
         evolve(PROGRAM, functions=(*PROGRAM.functions, Function("über", (), TRUE, "u"))), "no C identifier"),

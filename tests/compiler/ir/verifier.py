@@ -241,16 +241,16 @@ def _check_acyclic(program: Program) -> None:
         f.name: {n.function for n in iter_subexpressions(f.body) if isinstance(n, Call)}
         for f in program.functions
     }
-    done: set[str] = set()
+    visited: set[str] = set()
 
     def visit(name: str, path: tuple[str, ...]) -> None:
         if name in path:
             line = " → ".join((*path[path.index(name) :], name))
             raise InternalError(f"the IR of `{program.name}` has a recursion: {line}")
-        if name not in done:
+        if name not in visited:
             for called in sorted(calls[name]):
                 visit(called, (*path, name))
-            done.add(name)
+            visited.add(name)
 
     for name in calls:
         visit(name, ())
@@ -272,10 +272,11 @@ def require(condition: bool, message: str) -> None:
         raise RuleViolation(message)
 
 
-def check_operand(expression: Expr, type_: FiniteType, what: str) -> None:
+def check_operand(expression: Expr, type_: FiniteType, description: str) -> None:
     """Check that an operand has the given type, ignoring integer bounds."""
     require(
-        same_type(expression.type, type_), f"{what} is of type {expression.type}, and should be of {type_}"
+        same_type(expression.type, type_),
+        f"{description} is of type {expression.type}, and should be of {type_}",
     )
 
 
@@ -289,17 +290,19 @@ def check_exact_type(node: Expr, type_: FiniteType) -> None:
     require(node.type == type_, f"the node's type is {node.type}, and should be {type_}")
 
 
-def check_type_class(type_: FiniteType, cls: type[Any], what: str) -> Any:
+def check_type_class(type_: FiniteType, cls: type[Any], description: str) -> Any:
     """Check that a type is an instance of `cls`, and return it."""
-    require(isinstance(type_, cls), f"{what} is of type {type_}, which is no {cls.__name__}")
+    require(isinstance(type_, cls), f"{description} is of type {type_}, which is no {cls.__name__}")
     return type_
 
 
-def check_operands(expressions: tuple[Expr, ...], types: tuple[FiniteType, ...], what: str) -> None:
+def check_operands(expressions: tuple[Expr, ...], types: tuple[FiniteType, ...], description: str) -> None:
     """Check the number of operands and the type of each."""
-    require(len(expressions) == len(types), f"{len(expressions)} {what}s, and there should be {len(types)}")
+    require(
+        len(expressions) == len(types), f"{len(expressions)} {description}s, and there should be {len(types)}"
+    )
     for index, (expression, type_) in enumerate(zip(expressions, types, strict=True), start=1):
-        check_operand(expression, type_, f"{what} {index}")
+        check_operand(expression, type_, f"{description} {index}")
 
 
 def check_ordered(type_: FiniteType) -> None:
@@ -307,13 +310,16 @@ def check_ordered(type_: FiniteType) -> None:
     require(is_ordered(type_), f"{type_} has no order")
 
 
-def check_same_items(left: FiniteType, right: FiniteType, what: str) -> None:
+def check_same_items(left: FiniteType, right: FiniteType, description: str) -> None:
     """Check that two sequence types have the same item type. Their length bounds may differ."""
     left_sequence, right_sequence = (
-        check_type_class(left, SeqType, what),
+        check_type_class(left, SeqType, description),
         check_type_class(right, SeqType, "the node"),
     )
-    require(same_type(left_sequence.item, right_sequence.item), f"{what} is a {left}, and the node a {right}")
+    require(
+        same_type(left_sequence.item, right_sequence.item),
+        f"{description} is a {left}, and the node a {right}",
+    )
 
 
 def check_collection(expression: Expr) -> FiniteType:
@@ -639,9 +645,9 @@ def _aggregate(node: nodes.Aggregate) -> None:
     if node.which in ("sum", "count"):
         check_type(node, INT)
     check_ordered(node.type)
-    for expression, what in ((node.body, "the body"), (node.default, "the default")):
+    for expression, description in ((node.body, "the body"), (node.default, "the default")):
         if expression is not None:
-            check_operand(expression, node.type, what)
+            check_operand(expression, node.type, description)
 
 
 def _fold(node: nodes.Fold) -> None:

@@ -18,7 +18,9 @@ def normalise(value):
             (normalise(k), normalise(v)) for k, v in value.pairs() if repr(v) != "<Absent.ABSENT: 0>"
         )
     if hasattr(type(value), "__attrs_attrs__"):
-        return type(value).__name__, *(normalise(getattr(value, each.name)) for each in value.__attrs_attrs__)
+        return type(value).__name__, *(
+            normalise(getattr(value, attribute.name)) for attribute in value.__attrs_attrs__
+        )
     return value
 
 

@@ -66,7 +66,7 @@ def run(folder, body, **parts):
     return check(build(folder, body, **parts).Spec(), engine="asyncio")
 
 
-def violated(result):
+def violated_names(result):
     return [prop.name for prop in result.violated]
 
 

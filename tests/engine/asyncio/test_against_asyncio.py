@@ -125,8 +125,8 @@ def sample(spec, *, cancels):
         loop.run_forever()
         logs.add(tuple(state.log))
         while stuck := asyncio.all_tasks(loop):
-            for each in stuck:
-                each.cancel()
+            for other in stuck:
+                other.cancel()
             loop.run_forever()
     loop.close()
     return logs

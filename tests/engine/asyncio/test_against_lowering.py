@@ -44,7 +44,7 @@ CANCELS_AT_ONCE = {27} if sys.version_info < (3, 12) else set()
 def test_a_generated_program(seed, tmp_path):
     model = load(generate(seed), tmp_path).Program()
     (lowered, ends), (tabulated, real_ends) = (
-        reach(each, model) for each in (declare_lowered, declare_tabulated)
+        reach(declare_model, model) for declare_model in (declare_lowered, declare_tabulated)
     )
     assert lowered <= tabulated
     assert ends <= real_ends

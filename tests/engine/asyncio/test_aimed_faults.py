@@ -4,7 +4,7 @@ import pytest
 
 from checker.api import check
 from checker.lang.errors import SpecError
-from tests.engine.asyncio.specs import at_end, build, codes, run, violated
+from tests.engine.asyncio.specs import at_end, build, codes, run, violated_names
 
 CALLS = """
 for name, call in [("get", s.db.get), ("add", s.db.add), ("other", s.other.get)]:
@@ -53,8 +53,8 @@ def test_a_cancellation_runs_finally_blocks_and_is_no_failure(tmp_path):
     inside = "try:\n    await s.db.put(1)\n    await step()\nfinally:\n    await asyncio.shield(s.db.put(0))"
     outside = "await s.db.put(1)\ntry:\n    await step()\nfinally:\n    await asyncio.shield(s.db.put(0))"
     assert run(tmp_path, inside, members=members).holds
-    assert violated(run(tmp_path, outside, members=members)) == ["goal"]
-    assert violated(run(tmp_path, inside, members=f"late: bool = True\n{members}")) == ["goal"]
+    assert violated_names(run(tmp_path, outside, members=members)) == ["goal"]
+    assert violated_names(run(tmp_path, inside, members=f"late: bool = True\n{members}")) == ["goal"]
 
 
 def test_a_target_that_names_nothing_is_an_error(tmp_path):

@@ -5,7 +5,7 @@ import pytest
 from checker.api import check, prove
 from checker.lang.errors import SpecError
 from checker.report.text import render
-from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated
+from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated_names
 
 INCREMENT = """
 async def increment():
@@ -194,7 +194,10 @@ def test_a_bug_is_found_and_its_fix_passes(name, tmp_path):
         "await s.db.get()\n            if not",
         "with suppress(TimeoutError): await s.db.get()\n            if not",
     )
-    assert violated(run(tmp_path, body.format(bug), members=members)) in (["goal"], ["no_process_fails"])
+    assert violated_names(run(tmp_path, body.format(bug), members=members)) in (
+        ["goal"],
+        ["no_process_fails"],
+    )
     fixed = run(tmp_path, body.format(fix), members=members)
     assert fixed.holds
     assert not fixed.bounds_reached
@@ -219,7 +222,7 @@ def test_a_deadline_passes_without_a_fault_if_nothing_comes_sooner(tmp_path):
         await asyncio.wait_for(asyncio.sleep({}), 2)
         s.n = 1
     """
-    assert violated(run(tmp_path, body.format(3), members=at_end("s.n == 1"))) == ["goal"]
+    assert violated_names(run(tmp_path, body.format(3), members=at_end("s.n == 1"))) == ["goal"]
     shorter = run(tmp_path, body.format(1), members=at_end("s.n == 1"))
     assert shorter.holds
     assert codes(shorter) == {"fault-not-injected"}
@@ -231,7 +234,7 @@ def test_an_exception_that_code_reports_is_not_blamed_on_a_task(tmp_path):
     await s.db.get()
     """
     result = run(tmp_path, body)
-    assert violated(result) == ["no_process_fails"]
+    assert violated_names(result) == ["no_process_fails"]
     assert "reported to the loop's exception handler" in " ".join(render(result).split())
 
 
@@ -264,16 +267,16 @@ def test_the_bound_on_loops_is_raised_while_that_is_cheap(tmp_path):
         await asyncio.sleep(1)
     s.n = 1
     """
-    assert violated(run(tmp_path, body, members=always("s.n == 0"))) == ["goal"]
+    assert violated_names(run(tmp_path, body, members=always("s.n == 0"))) == ["goal"]
 
 
 @pytest.mark.parametrize(
     "wait", ["await asyncio.Event().wait()", "while not await s.db.get(): await asyncio.sleep(1)"]
 )
 def test_waiting_forever_is_a_deadlock_except_in_a_daemon(wait, tmp_path):
-    assert violated(run(tmp_path, wait)) == ["deadlock_freedom"]
+    assert violated_names(run(tmp_path, wait)) == ["deadlock_freedom"]
     assert run(tmp_path, wait, options="daemon=True").holds
-    assert violated(run(tmp_path, wait, options="daemon=True", members=at_end("False"))) == ["goal"]
+    assert violated_names(run(tmp_path, wait, options="daemon=True", members=at_end("False"))) == ["goal"]
 
 
 def test_labels_and_actions_work(tmp_path):
@@ -286,7 +289,7 @@ def test_labels_and_actions_work(tmp_path):
     def goal(self, s):
         return s.n < 2
     """
-    assert violated(run(tmp_path, 'await step("inside")', members=members)) == ["goal"]
+    assert violated_names(run(tmp_path, 'await step("inside")', members=members)) == ["goal"]
     with pytest.raises(SpecError, match="insde"):
         run(tmp_path, 'await step("inside")', members=members.replace('"inside"', '"insde"'))
 

@@ -8,7 +8,7 @@ import pytest
 from checker.api import check
 from checker.lang.errors import SpecError
 from checker.report.behaviour import violation_lines
-from tests.engine.asyncio.specs import at_end, build, run, violated
+from tests.engine.asyncio.specs import at_end, build, run, violated_names
 
 TOP = "import random, subprocess, time\nEND = []"
 
@@ -73,7 +73,7 @@ def test_the_outcomes_are_those_of_a_coroutine(name, tmp_path):
 )
 def test_sleeps_choices_ids_and_clocks(body, condition, holds, tmp_path):
     result = run_blocking(tmp_path, body, nodes=2, members=at_end(condition))
-    assert (result.holds, violated(result)) == (holds, [] if holds else ["goal"])
+    assert (result.holds, violated_names(result)) == (holds, [] if holds else ["goal"])
 
 
 @pytest.mark.parametrize(
@@ -87,12 +87,12 @@ def test_sleeps_choices_ids_and_clocks(body, condition, holds, tmp_path):
 )
 def test_a_function_that_was_stored_on_import_is_replaced(top, call, tmp_path):
     body = f"n = s.n\n{call}(0.001)\ns.n = n + 1"
-    assert violated(run_blocking(tmp_path, body, top, nodes=2, members=at_end("s.n == 2"))) == ["goal"]
+    assert violated_names(run_blocking(tmp_path, body, top, nodes=2, members=at_end("s.n == 2"))) == ["goal"]
 
 
 def test_an_exception_names_its_line(tmp_path):
     result = run_blocking(tmp_path, "if s.db.add() == 2:\n    {}['missing']", nodes=2)
-    assert violated(result) == ["no_process_fails"]
+    assert violated_names(result) == ["no_process_fails"]
     assert re.search(
         r"uncaught KeyError: 'missing' \(\w+\.py:47\)",
         "\n".join(line.text for line in violation_lines(result.violated[0], 200)),
@@ -109,7 +109,7 @@ def test_an_exception_names_its_line(tmp_path):
     ids=["assertion", "task"],
 )
 def test_a_swallowed_failure_counts(body, tmp_path):
-    assert violated(run_blocking(tmp_path, body, nodes=2)) == ["no_process_fails"]
+    assert violated_names(run_blocking(tmp_path, body, nodes=2)) == ["no_process_fails"]
 
 
 def test_a_swallowed_mistake_is_reported(tmp_path):
@@ -191,7 +191,7 @@ def test_a_coroutine_that_is_dropped_is_refused(tmp_path):
 
 def test_a_long_loop_runs_to_its_end(tmp_path):
     result = run_blocking(tmp_path, "for _ in range(20):\n    s.db.add()", members=at_end("s.db.value < 20"))
-    assert violated(result) == ["goal"]
+    assert violated_names(result) == ["goal"]
 
 
 def test_a_loop_that_polls_is_never_a_plain_pass(tmp_path):

@@ -4,7 +4,7 @@ import pytest
 
 from checker.api import check, prove
 from checker.lang.errors import SpecError
-from tests.engine.asyncio.specs import always, at_end, build, run, violated
+from tests.engine.asyncio.specs import always, at_end, build, run, violated_names
 
 TOP = "import math\nclass Celsius(float): ..."
 
@@ -15,7 +15,7 @@ PAIRS = [("1", "1.0"), ("0.0", "-0.0"), ("0j", "-0j"), ("1.0", "Celsius(1)"), ("
 def test_similar_numbers_are_different_states(first, second, tmp_path):
     body = f"await s.db.put({second} if choose([0, 1]) else {first})"
     goal = at_end(f"(type(s.db.value), repr(s.db.value)) == (type({first}), repr({first}))")
-    assert violated(run(tmp_path, body, top=TOP, members=goal)) == ["goal"]
+    assert violated_names(run(tmp_path, body, top=TOP, members=goal)) == ["goal"]
 
 
 @pytest.mark.parametrize("make", ["set", "deque", "dict.fromkeys"])
@@ -37,7 +37,7 @@ def test_a_process_sees_that_a_member_was_replaced_by_an_equal_one(make, tmp_pat
 
 def test_only_the_one_nan_of_math_can_be_stored(tmp_path):
     goal = always("s.db.value == s.db.value")
-    assert violated(run(tmp_path, "await s.db.put(math.nan)", top=TOP, members=goal)) == ["goal"]
+    assert violated_names(run(tmp_path, "await s.db.put(math.nan)", top=TOP, members=goal)) == ["goal"]
     with pytest.raises(SpecError, match=r"math\.nan"):
         run(tmp_path, "await s.db.put(float('nan'))")
 

@@ -8,7 +8,7 @@ import pytest
 
 from checker.api import check
 from checker.lang.errors import SpecError
-from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated
+from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated_names
 
 COUNTERS = {
     "global": ("COUNT = 0\ndef fresh():\n    global COUNT\n    COUNT += 1\n    return COUNT"),
@@ -38,9 +38,9 @@ def test_processes_share_hidden_state_which_no_rerun_leaks(kind, tmp_path):
 
 def test_a_property_sees_a_global_as_the_processes_have_left_it(tmp_path):
     body = "await step()\nCACHE[me] = 1"
-    assert violated(run(tmp_path, body, top="CACHE = {}", nodes=2, members=always("len(CACHE) < 2"))) == [
-        "goal"
-    ]
+    assert violated_names(
+        run(tmp_path, body, top="CACHE = {}", nodes=2, members=always("len(CACHE) < 2"))
+    ) == ["goal"]
 
 
 @pytest.mark.parametrize(("lock", "holds"), [("LOCK", True), ("s.lock", True), ("asyncio.Lock()", False)])
@@ -108,7 +108,7 @@ def test_ids_are_fresh_even_after_a_restart(source, tmp_path):
     ],
 )
 def test_random_outcomes_are_explored_or_reported_as_sampled(source, value, limits, tmp_path):
-    assert violated(run(tmp_path, f"assert ({source}) != {value}")) == ["no_process_fails"]
+    assert violated_names(run(tmp_path, f"assert ({source}) != {value}")) == ["no_process_fails"]
     assert codes(run(tmp_path, f"await s.db.put({source})")) == limits
 
 
@@ -136,7 +136,7 @@ def test_the_clock_follows_timers_and_can_pause(now, tmp_path):
     result = run(tmp_path, body.format(">= 5"), top=top)
     assert result.holds
     assert codes(result) == {"outcomes-sampled"}
-    assert violated(run(tmp_path, body.format("< 60"), top=top)) == ["no_process_fails"]
+    assert violated_names(run(tmp_path, body.format("< 60"), top=top)) == ["no_process_fails"]
 
 
 @pytest.mark.parametrize(

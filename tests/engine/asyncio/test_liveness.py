@@ -9,7 +9,7 @@ import pytest
 from checker.api import check
 from checker.lang.errors import SpecError
 from checker.library.discovery import find
-from tests.engine.asyncio.specs import build, codes, violated
+from tests.engine.asyncio.specs import build, codes, violated_names
 from tests.unlowered import run
 
 IMPORTS = """
@@ -179,7 +179,7 @@ def test_strong_fairness_does_not_force_a_wait_that_is_cancelled(tmp_path, name)
 @pytest.mark.parametrize("limit", range(1, 8))
 def test_a_partial_search_raises_no_false_alarm(tmp_path, limit):
     body = "s.flag = True\nawait asyncio.gather(s.db.get(), s.db.get(), s.db.get())\ns.n = 1"
-    assert not violated(check(load(tmp_path, body), engine="asyncio", max_states=limit))
+    assert not violated_names(check(load(tmp_path, body), engine="asyncio", max_states=limit))
 
 
 @pytest.mark.parametrize(("name", "holds"), [("timeouts", True), ("crashes", False)])
@@ -349,7 +349,7 @@ def write(folder, *edits):
 def test_refinement(tmp_path, task, edits, failing):
     model = find(write(tmp_path, ("asyncio.create_task(work(s, me))", task), *edits))()
     result = check(model, properties=["locks"])
-    assert (result.engine == "tables", violated(result)) == ("create_task" in task, failing)
+    assert (result.engine == "tables", violated_names(result)) == ("create_task" in task, failing)
     assert result.exit_code == len(failing)
 
 

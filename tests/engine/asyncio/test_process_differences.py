@@ -9,7 +9,7 @@ from checker.checking import widening
 from checker.lang.errors import SpecError
 from checker.report.behaviour import violation_lines
 from checker.result.result import Evidence
-from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated
+from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated_names
 
 TOP = "import contextlib, random, signal, time\nfrom quorate import Pauses"
 
@@ -67,7 +67,7 @@ class Store(Service):
 def test_other_processes_can_run_at_a_call_of_a_plain_service_method(body, holds, tmp_path):
     goal = at_end("s.store.value + len(s.store.items) == 2")
     result = run_blocking(tmp_path, body, STORE, fields="store: Store", nodes=2, members=goal)
-    assert (result.holds, violated(result)) == (holds, [] if holds else ["goal"])
+    assert (result.holds, violated_names(result)) == (holds, [] if holds else ["goal"])
 
 
 def test_a_copy_that_replaces_a_part_of_a_service_is_reported(tmp_path):
@@ -100,7 +100,9 @@ def test_a_watched_set_behaves_as_in_cpython(body, holds, define, tmp_path):
 def test_a_fault_hits_a_plain_method(tmp_path):
     body = "try:\n    s.store.add()\nexcept TimeoutError:\n    s.store.add()"
     members = 'lost: Annotated[int, Timeouts("store.add")] = 1\n' + at_end("s.store.value == 1")
-    assert violated(run_blocking(tmp_path, body, STORE, fields="store: Store", members=members)) == ["goal"]
+    assert violated_names(run_blocking(tmp_path, body, STORE, fields="store: Store", members=members)) == [
+        "goal"
+    ]
 
 
 def test_each_blocking_process_has_its_own_pid(tmp_path):
@@ -111,7 +113,9 @@ def test_each_blocking_process_has_its_own_pid(tmp_path):
 
 def test_each_blocking_process_has_its_own_order_of_a_set(tmp_path):
     body = "s.log.append(next(iter({'a', 'b'})))"
-    assert violated(run_blocking(tmp_path, body, nodes=2, members=at_end("len(set(s.log)) == 1"))) == ["goal"]
+    assert violated_names(run_blocking(tmp_path, body, nodes=2, members=at_end("len(set(s.log)) == 1"))) == [
+        "goal"
+    ]
 
 
 @pytest.mark.parametrize("define", ["def", "async def"])
@@ -126,9 +130,9 @@ def test_set_orders_are_explored_in_a_module_found_only_by_name(tmp_path, monkey
     monkeypatch.syspath_prepend(tmp_path)
     body = "s.log.append(sys.modules['far_views'].first())"
     top = "import sys\n__import__('far_views')"
-    assert violated(run_blocking(tmp_path, body, top, nodes=2, members=at_end("s.log[0] == s.log[1]"))) == [
-        "goal"
-    ]
+    assert violated_names(
+        run_blocking(tmp_path, body, top, nodes=2, members=at_end("s.log[0] == s.log[1]"))
+    ) == ["goal"]
 
 
 ID = "str(uuid.uuid4())"
@@ -187,7 +191,9 @@ HARMLESS = {
 def test_what_is_not_explored_is_a_warning(name, define, tmp_path):
     body, top, text = REPORTED[name]
     result = run(tmp_path, body, top=f"{TOP}\n{top}", nodes=2, define=define)
-    assert any(text in each and (each.at or text == "sampled") for each in result.warnings), result.warnings
+    assert any(text in warning and (warning.at or text == "sampled") for warning in result.warnings), (
+        result.warnings
+    )
 
 
 @pytest.mark.parametrize("define", ["def", "async def"])
@@ -204,7 +210,7 @@ def test_a_set_of_the_state_is_reported_if_only_a_middle_member_matters(tmp_path
 
 def test_a_tiny_timeout_can_pass_between_two_iterations(tmp_path):
     body = "async with asyncio.timeout(1e-9):\n    await asyncio.sleep(0)\n    await asyncio.sleep(0)"
-    assert violated(run(tmp_path, body)) == ["no_process_fails"]
+    assert violated_names(run(tmp_path, body)) == ["no_process_fails"]
 
 
 @pytest.mark.parametrize(("handler", "is_reported"), [("finally", True), ("except KeyError", False)])
@@ -234,7 +240,7 @@ FINITE = {
 @pytest.mark.parametrize("name", FINITE)
 def test_a_finite_loop_needs_no_wider_search(name, tmp_path, monkeypatch):
     monkeypatch.setattr(widening, "CAP_LEVELS", range(1))
-    assert violated(run_blocking(tmp_path, f"{FINITE[name]}\ns.n = 1", members=always("s.n == 0"))) == [
+    assert violated_names(run_blocking(tmp_path, f"{FINITE[name]}\ns.n = 1", members=always("s.n == 0"))) == [
         "goal"
     ]
 
@@ -264,7 +270,7 @@ def test_a_bug_that_needs_no_pause_is_found_without_them(tmp_path):
     result = run_blocking(
         tmp_path, f"{LEASE}\ns.db.put(s.db.get() + 1)", nodes=2, members=at_end("s.db.value == 2")
     )
-    assert violated(result) == ["goal"]
+    assert violated_names(result) == ["goal"]
     assert "by 0 pauses" in str(result.notes)
 
 
@@ -291,4 +297,4 @@ def test_a_negative_budget_is_refused(name, tmp_path):
     spec = build(tmp_path, LEASE, top=TOP, members=members, nodes=2, define="def").Spec
     with pytest.raises(SpecError, match="cannot be -1"):
         check(spec(**{name: -1}))
-    assert [each.name for each in check(spec(), max_states=2).unfinished.cheaper] == ["nodes"]
+    assert [suggestion.name for suggestion in check(spec(), max_states=2).unfinished.cheaper] == ["nodes"]

@@ -44,9 +44,9 @@ class Release:
     def run_python(self, *arguments: str | Path, expected: int = PASS) -> str:
         env = {**os.environ, "PYTHONPATH": str(self.folder)}
         command = [sys.executable, *arguments]
-        done = subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True, timeout=600)
-        assert done.returncode == expected, done.stdout + done.stderr
-        return done.stdout
+        result = subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True, timeout=600)
+        assert result.returncode == expected, result.stdout + result.stderr
+        return result.stdout
 
     def find_violation(self, spec: str | Path, trace: Path) -> str:
         """Save a counterexample, and return the property that it violates."""

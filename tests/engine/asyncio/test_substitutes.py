@@ -7,7 +7,7 @@ import pytest
 from checker.api import check
 from checker.lang.errors import SpecError
 from checker.library.discovery import find
-from tests.engine.asyncio.specs import at_end, codes, run, violated
+from tests.engine.asyncio.specs import at_end, codes, run, violated_names
 
 PROGRAMS = Path(__file__).with_name("stand_ins")
 FAILING = {
@@ -30,7 +30,7 @@ WARNINGS = {
 @pytest.mark.parametrize("name", sorted(path.stem for path in PROGRAMS.glob("*.py")))
 def test_a_program_gets_the_verdict_in_its_docstring(name):
     result = check(find(str(PROGRAMS / f"{name}.py"))(), engine="asyncio")
-    assert violated(result) == ([FAILING[name]] if name in FAILING else [])
+    assert violated_names(result) == ([FAILING[name]] if name in FAILING else [])
     assert result.holds is (name not in FAILING)
     assert name not in WARNINGS or any(WARNINGS[name] in warning for warning in result.warnings)
 
@@ -99,7 +99,7 @@ def test_a_cancelled_thread_may_still_take_a_lock(tmp_path):
     await asyncio.sleep(1)
     assert lock.locked() != task.cancelled()
     """
-    assert violated(run(tmp_path, body)) == ["no_process_fails"]
+    assert violated_names(run(tmp_path, body)) == ["no_process_fails"]
 
 
 @pytest.mark.parametrize(("workers", "holds"), [(1, True), (2, False)])
@@ -140,7 +140,7 @@ def test_an_executor_with_code_of_its_own_is_refused(executor, tmp_path):
 @pytest.mark.parametrize("outcome", [0, 1])
 def test_any_outcome_may_follow_an_unpredictable_seed(seed, outcome, tmp_path):
     body = f"random.seed({seed}); assert random.randrange(2) == {outcome}"
-    assert violated(run(tmp_path, body, top="import os, random, time")) == ["no_process_fails"]
+    assert violated_names(run(tmp_path, body, top="import os, random, time")) == ["no_process_fails"]
 
 
 def test_a_restored_generator_repeats_its_draws(tmp_path):
@@ -174,7 +174,7 @@ def test_mocks_that_have_had_other_calls_are_other_states(cls, tmp_path):
     """
     top = f"from unittest.mock import {cls}"
     assert run(tmp_path, body, top=top).holds
-    assert violated(run(tmp_path, body, top=top, nodes=2)) == ["no_process_fails"]
+    assert violated_names(run(tmp_path, body, top=top, nodes=2)) == ["no_process_fails"]
 
 
 @pytest.mark.parametrize("cls", ["Mock", "MagicMock", "AsyncMock"])
@@ -200,7 +200,7 @@ def test_a_dead_local_delays_a_finaliser(tmp_path):
     holder = None
     assert not seen
     """
-    assert violated(run(tmp_path, body, top=top)) == ["no_process_fails"]
+    assert violated_names(run(tmp_path, body, top=top)) == ["no_process_fails"]
 
 
 def test_a_timeout_that_expires_while_idle_hides_no_deadlock(tmp_path):
@@ -209,7 +209,7 @@ def test_a_timeout_that_expires_while_idle_hides_no_deadlock(tmp_path):
         with suppress(TimeoutError):
             return await asyncio.wait_for(until(lambda: bool(s.log)), 1)
     """
-    assert violated(run(tmp_path, body)) == ["deadlock_freedom"]
+    assert violated_names(run(tmp_path, body)) == ["deadlock_freedom"]
 
 
 @pytest.mark.parametrize("engine", ["auto", "asyncio"])
@@ -257,4 +257,4 @@ def fail():
     finally:
         detector.stop()
     """
-    assert violated(run(tmp_path, body, top=top)) == ["no_process_fails"]
+    assert violated_names(run(tmp_path, body, top=top)) == ["no_process_fails"]

@@ -90,10 +90,10 @@ def load(tmp_path_factory):
 
 def tell(model):
     """Return the violation, and the events of its short report."""
-    prop = next(each for each in check(model, engine="asyncio").violated if each.trace)
+    prop = next(candidate for candidate in check(model, engine="asyncio").violated if candidate.trace)
     assert not prop.trace.undrawn
-    events = [each for step in prop.trace.steps for each in step.story if not each.is_detail]
-    return prop, [f"{each.task} {each.text} {each.place}".strip() for each in events]
+    events = [event for step in prop.trace.steps for event in step.story if not event.is_detail]
+    return prop, [f"{event.task} {event.text} {event.place}".strip() for event in events]
 
 
 def report(prop, **options):
@@ -115,7 +115,7 @@ def test_a_hang_shows_each_task_at_the_line_of_the_package_and_ends_with_the_sta
     assert events.index("app cancels enter spec.py:24") < events.index("enter ends, cancelled")
     assert "  late waits at\n    story_gate.py:13  Gate.enter: await self.event.wait()" in report(prop)
     last = json.loads(json.dumps(trace_data(prop.trace)))["steps"][-1]
-    assert [each["task"] for each in last["stacks"]] == ["app", "late"]
+    assert [stack["task"] for stack in last["stacks"]] == ["app", "late"]
 
 
 def test_the_control_flow_of_a_package_is_only_in_the_verbose_report(load):
@@ -146,7 +146,7 @@ def test_a_wake_up_names_its_cause_and_a_later_cancellation_says_so(load):
         "guard runs `except BaseException` in guard, and passes the CancelledError on story_gate.py:28"
         in events
     )
-    assert not [each for each in events if "catches" in each]
+    assert not [event for event in events if "catches" in event]
 
 
 def test_wait_for_has_no_lane_and_a_signal_after_its_timeout_is_lost(load):
@@ -159,9 +159,9 @@ def test_wait_for_has_no_lane_and_a_signal_after_its_timeout_is_lost(load):
         gate.open()
     """
     _, events = tell(load(body))
-    assert {each.split()[0] for each in events} == {"app", "client"}
+    assert {event.split()[0] for event in events} == {"app", "client"}
     assert "client its timeout expires" in events
-    assert any("catches TimeoutError" in each and "suppress" in each for each in events)
+    assert any("catches TimeoutError" in event and "suppress" in event for event in events)
     assert "app signals the Event that client no longer waits for in open story_gate.py:16" in events
 
 
@@ -195,13 +195,13 @@ def test_the_explorer_shows_the_same_story(load):
     steps = [next(simulator.starts()).taken]
     steps += [(step.action, dict(step.arguments)) for step in prop.trace.steps[1:]]
     scene, last = build_scene(simulator, simulator.follow(steps).states, ""), prop.trace.steps[-1]
-    assert [each["text"] for each in scene["story"]] == [
-        each.text for each in last.story if not each.is_detail
+    assert [event["text"] for event in scene["story"]] == [
+        event.text for event in last.story if not event.is_detail
     ]
     # Each task has its dot in a column of its own.
-    columns = {(each["task"], each["lanes"].index("●")) for each in scene["story"]}
+    columns = {(event["task"], event["lanes"].index("●")) for event in scene["story"]}
     assert len(columns) == len(dict(columns)) == len({column for _, column in columns})
-    assert [each["task"] for each in scene["stacks"]] == ["app", "late"]
+    assert [event["task"] for event in scene["stacks"]] == ["app", "late"]
 
 
 def test_a_short_report_keeps_only_the_stand_ins_that_limit_a_pass(load):

@@ -27,10 +27,10 @@ WARNINGS = ["-Wall", "-Wextra", "-Werror", "-Wno-unused-function"]
 
 def zig() -> Path:
     """The wheel's folder. Skips the test if the wheel is missing."""
-    found = importlib.util.find_spec("ziglang")
-    if found is None or not found.submodule_search_locations:
+    package = importlib.util.find_spec("ziglang")
+    if package is None or not package.submodule_search_locations:
         pytest.skip("the wheel ziglang, which knows other machines, is not installed")
-    return Path(found.submodule_search_locations[0])
+    return Path(package.submodule_search_locations[0])
 
 
 def complaints(
@@ -39,19 +39,26 @@ def complaints(
     """Clang's diagnostics for a file on a target platform, without generating code."""
     folder = zig()
     headers = [folder / "lib/include", *[folder / "lib/libc/include" / name for name in MACHINES[machine]]]
-    places = [part for header in headers if header.is_dir() for part in ("-isystem", str(header))]
-    command = [str(folder / "zig"), "clang", f"--target={machine}", "-nostdinc", *places, f"-I{include}"]
-    done = subprocess.run(
+    include_flags = [part for header in headers if header.is_dir() for part in ("-isystem", str(header))]
+    command = [
+        str(folder / "zig"),
+        "clang",
+        f"--target={machine}",
+        "-nostdinc",
+        *include_flags,
+        f"-I{include}",
+    ]
+    result = subprocess.run(
         [*command, "-std=gnu11", "-fsyntax-only", *warnings, str(source)], capture_output=True, text=True
     )
-    return done.stderr or ("" if done.returncode == 0 else f"ended with {done.returncode}")
+    return result.stderr or ("" if result.returncode == 0 else f"ended with {result.returncode}")
 
 
 class _Made(BaseException):
     """Carries a model's generated C out of a check, before it is compiled."""
 
 
-def c_of(model: Any, monkeypatch: pytest.MonkeyPatch) -> str:
+def generate_c(model: Any, monkeypatch: pytest.MonkeyPatch) -> str:
     """The C that a check of a model would compile."""
 
     def give(unit: cache.Unit, *_: Any) -> None:
@@ -60,6 +67,6 @@ def c_of(model: Any, monkeypatch: pytest.MonkeyPatch) -> str:
     with monkeypatch.context() as patch:
         patch.setattr(cache, "build_ahead", lambda *_: None)
         patch.setattr(cache, "find", give)  # which first looks for the optimised library
-        with pytest.raises(_Made) as made:
+        with pytest.raises(_Made) as raised:
             check(model, engine="native")
-    return str(made.value.args[0])
+    return str(raised.value.args[0])

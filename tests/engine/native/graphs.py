@@ -81,18 +81,18 @@ def letters_of(model: Any, choose: Choose) -> Letters:
     return letters
 
 
-def questions_of(letters: Letters) -> list[Question]:
+def build_queries(letters: Letters) -> list[Question]:
     """The automata for the negations of a model's temporal properties, each with and without fairness."""
     fairness = model_fairness(letters.declaration, letters)
-    found: list[Question] = []
+    queries: list[Question] = []
     for prop in letters.declaration.temporal:
         for claim in claims_of(letters.declaration, prop, letters, fairness):
             automaton = automaton_of(claim.counter)
-            found += [(automaton, claim.constraints), (automaton, ())]
-    return found
+            queries += [(automaton, claim.constraints), (automaton, ())]
+    return queries
 
 
-def everything(model: Any, letters: Letters) -> None:
+def add_all_letters(model: Any, letters: Letters) -> None:
     """Add every type of letter for the model's properties and actions."""
     for prop in letters.declaration.properties:
         if prop.kind != "step":
@@ -100,18 +100,18 @@ def everything(model: Any, letters: Letters) -> None:
     for action in letters.declaration.actions:
         function = getattr(model, action.name)
         for parameter in action.parameters[:1]:
-            for value in _some(parameter.type):
+            for value in _sample_values(parameter.type):
                 letters.mark(taken(function, **{parameter.name: value}))
                 letters.mark(taken(function, value) | taken(where=lambda s, after: after != s))
     letters.mark(taken(where=lambda s, after: s == after))
 
 
-def _some(kind: Any) -> Sequence[Any]:
+def _sample_values(type_: Any) -> Sequence[Any]:
     """Up to two values of a type.  Drawn, because `members()` builds every value of each field before it yields one."""
     random, values = Random(0), []
     for _ in range(8):
         with suppress(IndexError):  # an option of a union may have no values, such as a request of type Never
-            values.append(random_value(kind, random))
+            values.append(random_value(type_, random))
     return [*dict.fromkeys(values)][:2]
 
 
@@ -124,9 +124,9 @@ def symmetric(model: Any, letters: Letters) -> None:
 
 
 @restart_if_outgrown
-def compared(
+def compare_graphs(
     model: Any,
-    choose: Choose = everything,
+    choose: Choose = add_all_letters,
     *,
     symmetry: bool = False,
     workers: int = 2,
@@ -137,7 +137,7 @@ def compared(
     """Search a model and make both graphs of what was stored; ask both for what refutes its properties."""
     letters = letters_of(model, choose)
     declaration = letters.declaration
-    questions = questions_of(letters)
+    questions = build_queries(letters)
     system, meter = ReferenceSystem(declaration), Meter(budget or Budget())
     reduction = reduction_of(declaration, system, [], [])[0] if symmetry else None
     library = compiled(declaration, reduction.group.sorts if reduction else (), letters, quick=True)
@@ -147,14 +147,14 @@ def compared(
         finished = FinishedSearch(search.running, search.host, letters, Meter(Budget()), workers, symmetry)
         work(finished)
         with native_graph(finished) as graph:
-            return _both(library, graph, reduction, found, questions)
+            return _build_both_graphs(library, graph, reduction, found, questions)
 
 
-def _both(
+def _build_both_graphs(
     library: NativeModel,
     graph: NativeGraph,
     reduction: Any,
-    found: Exploration,
+    exploration: Exploration,
     questions: Sequence[Question],
 ) -> Compared:
     numbers = range(graph.states)
@@ -181,12 +181,12 @@ def _both(
     )
     escapes = graph.escapes
     for automaton, fair in questions:
-        _same_answer(graph, listed, automaton, fair)
+        _assert_same_answer(graph, listed, automaton, fair)
     arrays, words = _arrays(graph), [graph.words(number) for number in numbers]
-    return Compared(native, python, escapes, arrays, words, found)
+    return Compared(native, python, escapes, arrays, words, exploration)
 
 
-def _same_answer(graph: NativeGraph, listed: ExplicitGraph, automaton: Automaton, fair: Any) -> None:
+def _assert_same_answer(graph: NativeGraph, listed: ExplicitGraph, automaton: Automaton, fair: Any) -> None:
     """Assert that both searches agree on whether a lasso exists, and that C's lasso is a path in CPython's graph."""
     path = graph.find(automaton, fair)
     assert (path is None) == (listed.find(automaton, fair) is None)

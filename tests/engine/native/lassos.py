@@ -39,7 +39,7 @@ Steps = Sequence[Sequence[tuple[int, int]]]
 """Of each state: the next ones, and the marks of the steps."""
 
 
-def nothing() -> None:
+def no_poll() -> None:
     """A poll callback that does nothing."""
 
 
@@ -51,7 +51,7 @@ def graph(
     initial: Sequence[int] = (0,),
 ) -> ExplicitGraph:
     """Build a graph from lists. By default, the marks enabled in a state are those of its outgoing steps."""
-    source = Source(None, None, (), None, nothing)  # type: ignore[arg-type]  # no model made it
+    source = Source(None, None, (), None, no_poll)  # type: ignore[arg-type]  # no model made it
     offered = [0 for _ in steps]
     for number, leaving in enumerate(steps):
         for _, marks in leaving:
@@ -85,24 +85,24 @@ def view(listed: ExplicitGraph, *, atom_words: int = 1, mark_words: int = 1) -> 
     )  # fmt: skip
 
 
-def array(kind: Any, items: Sequence[int]) -> Any:
+def array(ctype: Any, items: Sequence[int]) -> Any:
     """A C array of numbers."""
-    return ctypes.cast((kind * max(1, len(items)))(*items), POINTER(kind))
+    return ctypes.cast((ctype * max(1, len(items)))(*items), POINTER(ctype))
 
 
 def _words(bits: int, words: int) -> list[int]:
     assert bits >> (64 * words) == 0
-    return [bits >> (64 * place) & (1 << 64) - 1 for place in range(words)]
+    return [bits >> (64 * index) & (1 << 64) - 1 for index in range(words)]
 
 
 def search(
     listed: ExplicitGraph, automaton: Automaton, fair: Sequence[Constraint] = (), *, mark_words: int = 1
 ) -> Path | None:
     """Find a lasso with the C search, and assert that the existence-only query agrees."""
-    made = view(listed, mark_words=mark_words)
-    found = find(made, automaton, fair, memory_bytes=PLENTY, poll=nothing)
-    assert exists(made, automaton, fair, memory_bytes=PLENTY, poll=nothing) is (found is not None)
-    return found
+    graph_view = view(listed, mark_words=mark_words)
+    lasso = find(graph_view, automaton, fair, memory_bytes=PLENTY, poll=no_poll)
+    assert exists(graph_view, automaton, fair, memory_bytes=PLENTY, poll=no_poll) is (lasso is not None)
+    return lasso
 
 
 # -- the oracle -----------------------------------------------------------------------------------
@@ -122,93 +122,93 @@ def wrong(path: Path, listed: ExplicitGraph, formula: Normal | None, fair: Seque
     lasso = _Lasso(path, listed)
     if formula is not None and not lasso.true(formula)[0]:
         return "the formula is false of it"
-    return next((f"it is unfair: {one}" for one in fair if not lasso.fair(one)), "")
+    return next((f"it is unfair: {constraint}" for constraint in fair if not lasso.fair(constraint)), "")
 
 
 class _Lasso:
     """The letters at each position of a lasso, and the position that follows each."""
 
     def __init__(self, path: Path, listed: ExplicitGraph) -> None:
-        places = len(path.states) if path.stops else len(path.states) - 1
-        states = path.states[:places]
+        length = len(path.states) if path.stops else len(path.states) - 1
+        states = path.states[:length]
         self.letters = {
             "atom": [listed.atoms[state] for state in states],
             "enabled": [listed.enabled[state] for state in states],
-            "taken": [*path.marks, 0][:places],
+            "taken": [*path.marks, 0][:length],
         }
-        self.after = [*range(1, places), path.loop]
-        self.round = range(path.loop, places)
+        self.after = [*range(1, length), path.loop]
+        self.round = range(path.loop, length)
 
-    def fair(self, one: Constraint) -> bool:
+    def fair(self, constraint: Constraint) -> bool:
         """True if the loop satisfies a fairness constraint."""
-        on = [self.letters["enabled"][place] >> one.mark & 1 for place in self.round]
-        taken = any(self.letters["taken"][place] >> one.mark & 1 for place in self.round)
-        return taken or not (all(on) if one.strength == "weak" else any(on))
+        on = [self.letters["enabled"][index] >> constraint.mark & 1 for index in self.round]
+        taken = any(self.letters["taken"][index] >> constraint.mark & 1 for index in self.round)
+        return taken or not (all(on) if constraint.strength == "weak" else any(on))
 
     def true(self, formula: Normal) -> list[bool]:
         """Evaluate a formula at every position."""
-        places = range(len(self.after))
+        length = range(len(self.after))
         match formula:
             case Bit(kind, number, positive):
-                return [(self.letters[kind][place] >> number & 1) == positive for place in places]
+                return [(self.letters[kind][index] >> number & 1) == positive for index in length]
             case Both(parts):
-                found = [self.true(part) for part in parts]
-                return [all(one[place] for one in found) for place in places]
+                truths = [self.true(part) for part in parts]
+                return [all(truth[index] for truth in truths) for index in length]
             case Either(parts):
-                found = [self.true(part) for part in parts]
-                return [any(one[place] for one in found) for place in places]
+                truths = [self.true(part) for part in parts]
+                return [any(truth[index] for truth in truths) for index in length]
             case Next(operand):
                 inner = self.true(operand)
-                return [inner[self.after[place]] for place in places]
+                return [inner[self.after[index]] for index in length]
             case StrongUntil(meanwhile, goal):
                 left, right = self.true(meanwhile), self.true(goal)
-                return self._fixpoint(False, lambda place, later: right[place] or (left[place] and later))
+                return self._fixpoint(False, lambda index, later: right[index] or (left[index] and later))
             case Release(releasing, goal):
                 left, right = self.true(releasing), self.true(goal)
-                return self._fixpoint(True, lambda place, later: right[place] and (left[place] or later))
+                return self._fixpoint(True, lambda index, later: right[index] and (left[index] or later))
         raise AssertionError(formula)
 
-    def _fixpoint(self, begun: bool, rule: Callable[[int, bool], bool]) -> list[bool]:
-        value = [begun] * len(self.after)
+    def _fixpoint(self, initial: bool, rule: Callable[[int, bool], bool]) -> list[bool]:
+        value = [initial] * len(self.after)
         for _ in value:
-            value = [rule(place, value[self.after[place]]) for place in range(len(value))]
+            value = [rule(index, value[self.after[index]]) for index in range(len(value))]
         return value
 
 
 # -- random inputs --------------------------------------------------------------------------------
 
 
-def random_graph(chance: random.Random, states: int, *, marks: int = 3) -> ExplicitGraph:
+def random_graph(rng: random.Random, states: int, *, marks: int = 3) -> ExplicitGraph:
     """A random graph, in which some marks are enabled although no step carries them."""
     steps = []
-    likely = [chance.choice((0.1, 0.3, 0.5, 1.0)) for _ in range(marks)]
+    likely = [rng.choice((0.1, 0.3, 0.5, 1.0)) for _ in range(marks)]
     for state in range(states):
         others = [other for other in range(states) if other != state]
-        count = min(chance.choice((0, 1, 1, 2, 2, 3)), 3 if others else 0)
-        found = {(chance.choice(others), _bits(chance, likely)) for _ in range(count)}
-        steps.append(sorted(found))
+        count = min(rng.choice((0, 1, 1, 2, 2, 3)), 3 if others else 0)
+        edges = {(rng.choice(others), _bits(rng, likely)) for _ in range(count)}
+        steps.append(sorted(edges))
     enabled = []
     for leaving in steps:
-        on = _bits(chance, [0.1] * marks)
+        on = _bits(rng, [0.1] * marks)
         for _, taken in leaving:
             on |= taken
         enabled.append(on)
-    initial = sorted({chance.randrange(states) for _ in range(chance.choice((1, 1, 2)))})
-    atoms = [_bits(chance, [0.5, 0.5]) for _ in steps]
+    initial = sorted({rng.randrange(states) for _ in range(rng.choice((1, 1, 2)))})
+    atoms = [_bits(rng, [0.5, 0.5]) for _ in steps]
     return graph(steps, atoms=atoms, enabled=enabled, initial=initial)
 
 
-def _bits(chance: random.Random, likely: Sequence[float]) -> int:
-    return sum((chance.random() < one) << place for place, one in enumerate(likely))
+def _bits(rng: random.Random, likely: Sequence[float]) -> int:
+    return sum((rng.random() < probability) << index for index, probability in enumerate(likely))
 
 
-def random_formula(chance: random.Random, depth: int) -> Normal:
+def random_formula(rng: random.Random, depth: int) -> Normal:
     """A formula over two atoms and three marks."""
-    if depth == 0 or chance.random() < 0.1:
-        kind = chance.choice(("atom", "atom", "enabled", "taken"))
-        return Bit(kind, chance.randrange(2), chance.random() < 0.5)  # type: ignore[arg-type]
-    left, right = (random_formula(chance, depth - 1) for _ in range(2))
-    make: Callable[[], Normal] = chance.choice(
+    if depth == 0 or rng.random() < 0.1:
+        ctype = rng.choice(("atom", "atom", "enabled", "taken"))
+        return Bit(ctype, rng.randrange(2), rng.random() < 0.5)  # type: ignore[arg-type]
+    left, right = (random_formula(rng, depth - 1) for _ in range(2))
+    make: Callable[[], Normal] = rng.choice(
         (
             lambda: both(left, right),
             lambda: either(left, right),
@@ -223,9 +223,9 @@ def random_formula(chance: random.Random, depth: int) -> Normal:
     return make()
 
 
-def random_fairness(chance: random.Random, *, marks: int = 3) -> list[Constraint]:
+def random_fairness(rng: random.Random, *, marks: int = 3) -> list[Constraint]:
     """Up to four constraints."""
     return [
-        Constraint(chance.choice(("weak", "strong")), chance.randrange(marks))
-        for _ in range(chance.choice((0, 1, 2, 2, 3, 4)))
+        Constraint(rng.choice(("weak", "strong")), rng.randrange(marks))
+        for _ in range(rng.choice((0, 1, 2, 2, 3, 4)))
     ]

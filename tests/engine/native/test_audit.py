@@ -30,8 +30,8 @@ def audit(
     """Audit one model's generated code against another's Python functions. `lie` alters the predicates."""
     model = compiled(declare(native), quick=True)
     system = ReferenceSystem(declare(python))
-    asked = [p if lie is None else lie(p) for p in system.predicates(model.always)]
-    questions = Predicates(tuple(enumerate(asked)), (), ())
+    predicates = [p if lie is None else lie(p) for p in system.predicates(model.always)]
+    questions = Predicates(tuple(enumerate(predicates)), (), ())
     return Audit(Host(model.library, model.codec, model.bounds, system, questions), None)
 
 
@@ -78,7 +78,9 @@ def test_symmetry_is_validated_with_all_transitions_or_computes_its_own(
     if escapes:
         successors = Library.successors
         monkeypatch.setattr(
-            Library, "successors", lambda *given: [evolve(each, bound=-1) for each in successors(*given)]
+            Library,
+            "successors",
+            lambda *args: [evolve(successor, bound=-1) for successor in successors(*args)],
         )
     auditor.check_next()
     [(state, transitions)] = recorder.calls

@@ -27,17 +27,17 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.fixture
 def compiler() -> Compiler:
     """The machine's compiler."""
-    found = find_compiler()
-    assert found is not None
-    return found
+    compiler = find_compiler()
+    assert compiler is not None
+    return compiler
 
 
 def test_the_same_text_is_compiled_once(folder: Path, compiler: Compiler) -> None:
     """The second request returns the same file."""
     first = cache.library(TEXT, "model", compiler)
-    made = first.stat().st_ino
+    inode = first.stat().st_ino
     assert cache.library(TEXT, "model", compiler) == first
-    assert first.stat().st_ino == made
+    assert first.stat().st_ino == inode
     assert first.parent == folder
 
 
@@ -54,8 +54,8 @@ def test_concurrent_requests_compile_a_library_once(
 
     monkeypatch.setattr(cache, "_build", building)
     with ThreadPoolExecutor() as pool:
-        asked = [pool.submit(cache.library, TEXT, "small", compiler) for _ in range(3)]
-    assert {one.result() for one in asked} == {*built}
+        futures = [pool.submit(cache.library, TEXT, "small", compiler) for _ in range(3)]
+    assert {future.result() for future in futures} == {*built}
     assert len(built) == 1
     assert not [*folder.glob("*.lock")]
 

@@ -20,7 +20,7 @@ TEXT = "int answer(void) { return 42; }\n"
 
 
 @pytest.fixture(autouse=True)
-def alone(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def isolated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Isolate the test: use a private cache, forget probed compilers, and unset CFLAGS."""
     monkeypatch.setenv("QUORATE_CACHE", str(tmp_path / "a cache of Jürgen"))
     monkeypatch.delenv("CFLAGS", raising=False)
@@ -41,20 +41,20 @@ def picky(folder: Path, refused: str, name: str = "picky") -> Compiler:
 @pytest.mark.parametrize("refused", ["-march=native", "-fpeel-loops", "-m*=native|-f*-loops"])
 def test_a_refused_flag_is_left_out(tmp_path: Path, refused: str) -> None:
     """The other flags are kept, and the next build does not probe the compiler again."""
-    one = picky(tmp_path, refused)
-    assert load(cache.library(TEXT, "model", one)).answer() == 42
+    compiler = picky(tmp_path, refused)
+    assert load(cache.library(TEXT, "model", compiler)).answer() == 42
     before = len((tmp_path / "calls").read_text().splitlines())
-    assert load(cache.library(TEXT + "\n", "model", one)).answer() == 42
+    assert load(cache.library(TEXT + "\n", "model", compiler)).answer() == 42
     calls = (tmp_path / "calls").read_text().splitlines()
     assert len(calls) == before + 1
     assert "-O2" in calls[-1]
     assert ("-funswitch-loops" in calls[-1]) is ("*" not in refused)
 
 
-def told(one: Compiler, text: str = TEXT) -> str:
+def get_advice(compiler: Compiler, text: str = TEXT) -> str:
     """The advice in the error for a failed compilation."""
     with pytest.raises(CallError) as raised:
-        cache.library(text, "model", one)
+        cache.library(text, "model", compiler)
     assert raised.value.problem.code == "native/compiler-fails"
     return raised.value.problem.instead
 
@@ -62,7 +62,7 @@ def told(one: Compiler, text: str = TEXT) -> str:
 def test_invalid_cflags_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Another compiler would not help."""
     monkeypatch.setenv("CFLAGS", "-fno-such-flag")
-    assert told(picky(tmp_path, "-never")).startswith("CFLAGS is `-fno-such-flag`")
+    assert get_advice(picky(tmp_path, "-never")).startswith("CFLAGS is `-fno-such-flag`")
 
 
 def test_another_compiler_is_suggested_only_if_it_works(
@@ -70,9 +70,9 @@ def test_another_compiler_is_suggested_only_if_it_works(
 ) -> None:
     broken, works = picky(tmp_path, "*", "broken"), picky(tmp_path, "-never", "works")
     monkeypatch.setattr(remedies, "installed", lambda: iter([broken.command, works.command]))
-    assert f"set CC to `{shlex.join(works.command)}`" in told(broken)
+    assert f"set CC to `{shlex.join(works.command)}`" in get_advice(broken)
     monkeypatch.setattr(remedies, "installed", lambda: iter([broken.command]))
-    assert "ziglang>=" in told(broken)
+    assert "ziglang>=" in get_advice(broken)
 
 
 def test_ziglang_is_not_suggested_if_it_is_the_compiler_that_failed(
@@ -81,13 +81,13 @@ def test_ziglang_is_not_suggested_if_it_is_the_compiler_that_failed(
     script = picky(tmp_path, "*").command[0]
     monkeypatch.setattr(remedies, "installed", lambda: iter([]))
     monkeypatch.setattr(sys, "platform", "darwin")
-    advice = told(Compiler((script, "ziglang"), script))
+    advice = get_advice(Compiler((script, "ziglang"), script))
     assert "ziglang>=" not in advice
     assert "xcode-select --install" in advice
 
 
 def test_a_working_compiler_is_not_blamed_for_invalid_source(tmp_path: Path) -> None:
-    assert "Small programs compile here" in told(
+    assert "Small programs compile here" in get_advice(
         picky(tmp_path, "-never"), "int answer(void) { return what; }"
     )
 
@@ -146,7 +146,9 @@ def test_a_compiler_that_cannot_be_executed_is_reported(tmp_path: Path) -> None:
     foreign = tmp_path / "cc"
     foreign.write_bytes(b"\x7fELF for a processor that nobody has")
     foreign.chmod(0o755)
-    assert "The compiler fails even on a trivial program." in told(Compiler((str(foreign),), str(foreign)))
+    assert "The compiler fails even on a trivial program." in get_advice(
+        Compiler((str(foreign),), str(foreign))
+    )
 
 
 def test_flags_in_any_encoding_are_passed_on(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -23,7 +23,7 @@ from tests.engine.native.lassos import (
     PLENTY,
     Steps,
     graph,
-    nothing,
+    no_poll,
     random_fairness,
     random_formula,
     random_graph,
@@ -40,7 +40,7 @@ def atom(number: int) -> Normal:
     return Bit("atom", number, True)
 
 
-def again_and_again(formula: Normal) -> Normal:
+def infinitely_often(formula: Normal) -> Normal:
     """The formula that `formula` holds infinitely often."""
     return release(FALSE, until(TRUE, formula))
 
@@ -71,13 +71,13 @@ def test_lassos_are_rarely_longer_than_those_of_the_python_search() -> None:
     """They are shorter in total, and never more than three states longer."""
     ours, theirs, longest = 0, 0, 0
     for seed in range(1500):
-        chance = random.Random(seed)
-        made, automaton = random_graph(chance, 9), automaton_of(random_formula(chance, 3))
-        fair = random_fairness(chance)
-        found, listed = search(made, automaton, fair), made.find(automaton, fair)
-        if found is not None and listed is not None:
-            ours, theirs = ours + len(found.states), theirs + len(listed.states)
-            longest = max(longest, len(found.states) - len(listed.states))
+        rng = random.Random(seed)
+        state_graph, automaton = random_graph(rng, 9), automaton_of(random_formula(rng, 3))
+        fair = random_fairness(rng)
+        result, listed = search(state_graph, automaton, fair), state_graph.find(automaton, fair)
+        if result is not None and listed is not None:
+            ours, theirs = ours + len(result.states), theirs + len(listed.states)
+            longest = max(longest, len(result.states) - len(listed.states))
     assert ours < theirs
     assert longest <= 3
 
@@ -93,8 +93,8 @@ def test_a_behaviour_may_stutter_in_the_initial_state() -> None:
 @pytest.mark.parametrize("fair", [WEAK_0, STRONG_0])
 def test_fairness_forbids_stuttering_while_a_step_is_enabled(fair: Constraint) -> None:
     """The behaviour continues until nothing is enabled."""
-    made = graph([[(1, 1)], [(2, 1)], []])
-    assert search(made, ANYTHING, [fair]) == Lasso((0, 1, 2), (1, 1), 2)
+    state_graph = graph([[(1, 1)], [(2, 1)], []])
+    assert search(state_graph, ANYTHING, [fair]) == Lasso((0, 1, 2), (1, 1), 2)
 
 
 def test_an_enabled_step_without_an_edge_still_forbids_stuttering() -> None:
@@ -104,12 +104,12 @@ def test_an_enabled_step_without_an_edge_still_forbids_stuttering() -> None:
 
 def test_stutters_only_where_the_automaton_accepts_infinite_stuttering() -> None:
     """Stuttering cannot satisfy a formula that requires a step to be taken or an atom to change."""
-    made = graph([[(1, 1)], []], atoms=[0, 1])
-    assert search(made, automaton_of(again_and_again(Bit("taken", 0, True)))) is None
-    assert search(made, automaton_of(both(Next(atom(0)), Bit("taken", 0, False)))) is None
-    assert search(made, automaton_of(Next(atom(0)))) == Lasso((0, 1), (1,), 1)
-    both_ways = both(again_and_again(atom(0)), again_and_again(Bit("atom", 1, False)))
-    assert search(made, automaton_of(both_ways)) == Lasso((0, 1), (1,), 1)
+    state_graph = graph([[(1, 1)], []], atoms=[0, 1])
+    assert search(state_graph, automaton_of(infinitely_often(Bit("taken", 0, True)))) is None
+    assert search(state_graph, automaton_of(both(Next(atom(0)), Bit("taken", 0, False)))) is None
+    assert search(state_graph, automaton_of(Next(atom(0)))) == Lasso((0, 1), (1,), 1)
+    both_ways = both(infinitely_often(atom(0)), infinitely_often(Bit("atom", 1, False)))
+    assert search(state_graph, automaton_of(both_ways)) == Lasso((0, 1), (1,), 1)
 
 
 def test_stuttering_can_pass_through_several_automaton_states() -> None:
@@ -128,18 +128,18 @@ def test_stuttering_can_pass_through_several_automaton_states() -> None:
 
 def test_the_loop_visits_every_acceptance_set() -> None:
     """Three atoms that hold in different states must each hold infinitely often."""
-    made = graph(ring(6, 0), atoms=[0, 1, 0, 2, 0, 4])
-    wanted = both(*(again_and_again(atom(number)) for number in range(3)))
-    found = search(made, automaton_of(wanted))
-    assert found is not None
-    assert (wrong(found, made, wanted, []), len(found.states), found.stops) == ("", 7, False)
+    state_graph = graph(ring(6, 0), atoms=[0, 1, 0, 2, 0, 4])
+    formula = both(*(infinitely_often(atom(number)) for number in range(3)))
+    result = search(state_graph, automaton_of(formula))
+    assert result is not None
+    assert (wrong(result, state_graph, formula, []), len(result.states), result.stops) == ("", 7, False)
     missing = graph(ring(6, 0), atoms=[0, 1, 0, 2, 0, 0])
-    assert search(missing, automaton_of(wanted)) is None
+    assert search(missing, automaton_of(formula)) is None
 
 
 def test_weak_fairness_is_satisfied_where_the_step_is_disabled() -> None:
     """A loop must take a step that is continuously enabled, but not one that is sometimes disabled."""
-    forever = again_and_again(Bit("taken", 1, True))
+    forever = infinitely_often(Bit("taken", 1, True))
     steps = [[(1, 2)], [(0, 2)]]
     assert search(graph(steps, enabled=[3, 2]), automaton_of(forever), [WEAK_0]) is not None
     assert search(graph(steps, enabled=[3, 3]), automaton_of(forever), [WEAK_0]) is None
@@ -162,14 +162,14 @@ def cascade(states: int, fair_from: int) -> tuple[Steps, list[int]]:
 def test_strong_fairness_splits_components_repeatedly(fair_from: int) -> None:
     """States are removed one by one until the remaining component is fair."""
     steps, enabled = cascade(201, fair_from)
-    made = graph(steps, enabled=enabled)
+    state_graph = graph(steps, enabled=enabled)
     fair = [Constraint("strong", number) for number in range(201)]
     moving = Automaton(((Edge(frozenset(), 0, 0), Edge(frozenset({Bit("atom", 0, True)}), 0, 1)),), 1)
-    made.atoms = [1] * 200 + [0]
-    found = search(made, moving, fair, mark_words=4)
-    assert found is not None
-    assert found.loop == fair_from
-    assert wrong(found, made, None, fair) == ""
+    state_graph.atoms = [1] * 200 + [0]
+    result = search(state_graph, moving, fair, mark_words=4)
+    assert result is not None
+    assert result.loop == fair_from
+    assert wrong(result, state_graph, None, fair) == ""
 
 
 def test_strong_fairness_can_remove_every_state() -> None:
@@ -182,15 +182,15 @@ def test_strong_fairness_can_remove_every_state() -> None:
 def test_a_pruned_component_may_split_into_several() -> None:
     """Two cycles meet in an unfair state, and only the farther one satisfies the other constraint."""
     steps = [[(1, 0)], [(2, 0), (3, 0)], [(1, 0), (5, 2)], [(4, 0)], [(3, 4), (1, 0)], [(2, 2)]]
-    made = graph(steps, enabled=[0, 1, 2 | 8, 4, 4, 2])
+    state_graph = graph(steps, enabled=[0, 1, 2 | 8, 4, 4, 2])
     fair = [Constraint("strong", 0), Constraint("strong", 3), Constraint("weak", 2), Constraint("weak", 1)]
-    found = search(made, ANYTHING, fair)
-    assert found == Lasso((0,), (), 0)
-    busy = automaton_of(again_and_again(Bit("enabled", 2, True)))
-    found = search(made, busy, fair)
-    assert found is not None
-    assert set(found.states[found.loop :]) == {3, 4}
-    assert wrong(found, made, None, fair) == ""
+    result = search(state_graph, ANYTHING, fair)
+    assert result == Lasso((0,), (), 0)
+    busy = automaton_of(infinitely_often(Bit("enabled", 2, True)))
+    result = search(state_graph, busy, fair)
+    assert result is not None
+    assert set(result.states[result.loop :]) == {3, 4}
+    assert wrong(result, state_graph, None, fair) == ""
 
 
 def test_hundreds_of_constraints_make_one_loop() -> None:
@@ -198,28 +198,30 @@ def test_hundreds_of_constraints_make_one_loop() -> None:
     count = 300
     everything = (1 << count) - 1
     steps = [[((state + 1) % count, 1 << state), ((state + 7) % count, 0)] for state in range(count)]
-    made = graph(steps, enabled=[everything] * count)
+    state_graph = graph(steps, enabled=[everything] * count)
     fair = [Constraint("weak" if number % 2 else "strong", number) for number in range(count)]
-    found = search(made, ANYTHING, fair, mark_words=5)
-    assert found is not None
-    assert wrong(found, made, None, fair) == ""
-    assert {marks.bit_length() - 1 for marks in found.marks} >= set(range(count))
-    made.steps[299] = ((0, 0),)
-    assert search(made, ANYTHING, fair, mark_words=5) is None
+    result = search(state_graph, ANYTHING, fair, mark_words=5)
+    assert result is not None
+    assert wrong(result, state_graph, None, fair) == ""
+    assert {marks.bit_length() - 1 for marks in result.marks} >= set(range(count))
+    state_graph.steps[299] = ((0, 0),)
+    assert search(state_graph, ANYTHING, fair, mark_words=5) is None
 
 
 def test_marks_beyond_64_are_distinguished() -> None:
     """Mark 70 must not alias mark 6, in guards or in fairness constraints."""
-    made = graph([[(1, 1 << 70)], [(0, 1 << 6)]])
+    state_graph = graph([[(1, 1 << 70)], [(0, 1 << 6)]])
     for mark, other in ((70, 6), (6, 70)):
         only = release(FALSE, both(Bit("enabled", mark, True), Bit("taken", mark, True)))
-        assert search(made, automaton_of(only), mark_words=2) is None
+        assert search(state_graph, automaton_of(only), mark_words=2) is None
         now = both(Bit("enabled", mark, True), Bit("taken", mark, True), Bit("taken", other, False))
-        assert (search(made, automaton_of(now), mark_words=2) is None) == (mark == 6)
-    assert search(made, ANYTHING, [Constraint("weak", 70)], mark_words=2) == Lasso((0, 1), (1 << 70,), 1)
+        assert (search(state_graph, automaton_of(now), mark_words=2) is None) == (mark == 6)
+    assert search(state_graph, ANYTHING, [Constraint("weak", 70)], mark_words=2) == Lasso(
+        (0, 1), (1 << 70,), 1
+    )
     both_fair = [Constraint("weak", 70), Constraint("strong", 6)]
-    found = search(made, ANYTHING, both_fair, mark_words=2)
-    assert found == Lasso((0, 1, 0), (1 << 70, 1 << 6), 0)
+    result = search(state_graph, ANYTHING, both_fair, mark_words=2)
+    assert result == Lasso((0, 1, 0), (1 << 70, 1 << 6), 0)
 
 
 # -- the choice of a lasso ------------------------------------------------------------------------
@@ -227,9 +229,9 @@ def test_marks_beyond_64_are_distinguished() -> None:
 
 def test_a_lasso_may_start_in_any_initial_state() -> None:
     """If several initial states have a lasso, the first is chosen."""
-    made = graph([[], [(2, 0)], []], atoms=[0, 0, 1], initial=[0, 1])
-    assert search(made, automaton_of(Next(atom(0)))) == Lasso((1, 2), (0,), 1)
-    assert search(made, automaton_of(Bit("atom", 0, False))) == Lasso((0,), (), 0)
+    state_graph = graph([[], [(2, 0)], []], atoms=[0, 0, 1], initial=[0, 1])
+    assert search(state_graph, automaton_of(Next(atom(0)))) == Lasso((1, 2), (0,), 1)
+    assert search(state_graph, automaton_of(Bit("atom", 0, False))) == Lasso((0,), (), 0)
 
 
 def test_a_longer_stem_is_taken_where_its_loop_is_shorter() -> None:
@@ -237,8 +239,8 @@ def test_a_longer_stem_is_taken_where_its_loop_is_shorter() -> None:
     steps = [list(leaving) for leaving in ring(20)]
     steps[0].append((20, 1))
     steps += [[(21, 1)], [(20, 1)]]
-    found = search(graph(steps), ANYTHING, [WEAK_0])
-    assert found == Lasso((0, 20, 21, 20), (1, 1, 1), 1)
+    result = search(graph(steps), ANYTHING, [WEAK_0])
+    assert result == Lasso((0, 20, 21, 20), (1, 1, 1), 1)
 
 
 def test_a_shorter_loop_is_not_chosen_if_the_whole_lasso_is_longer() -> None:
@@ -251,8 +253,8 @@ def test_a_shorter_loop_is_not_chosen_if_the_whole_lasso_is_longer() -> None:
 
 
 def test_a_self_loop_counts_as_a_cycle() -> None:
-    made = graph([[(1, 1)], [(1, 1)]])
-    assert search(made, ANYTHING, [WEAK_0]) == Lasso((0, 1, 1), (1, 1), 1)
+    state_graph = graph([[(1, 1)], [(1, 1)]])
+    assert search(state_graph, ANYTHING, [WEAK_0]) == Lasso((0, 1, 1), (1, 1), 1)
 
 
 def test_stuttering_is_preferred_to_a_loop_of_equal_length() -> None:
@@ -263,9 +265,9 @@ def test_stuttering_is_preferred_to_a_loop_of_equal_length() -> None:
 
 def test_the_search_is_deterministic() -> None:
     for seed in range(50):
-        made = random_graph(random.Random(seed), 30)
+        state_graph = random_graph(random.Random(seed), 30)
         fair = random_fairness(random.Random(seed))
-        assert search(made, ANYTHING, fair) == search(made, ANYTHING, fair)
+        assert search(state_graph, ANYTHING, fair) == search(state_graph, ANYTHING, fair)
 
 
 # -- edge cases and limits ------------------------------------------------------------------------
@@ -284,9 +286,9 @@ def test_an_automaton_that_accepts_nothing_finds_nothing() -> None:
 def test_a_deep_graph_does_not_overflow_the_stack() -> None:
     """A chain of 300,000 states that ends in a loop, and a ring as long."""
     deep = [[(state + 1, 1)] for state in range(300_000)] + [[(299_999, 1)]]
-    found = search(graph(deep), ANYTHING, [WEAK_0])
-    assert found is not None
-    assert (found.loop, len(found.states)) == (299_999, 300_002)
+    result = search(graph(deep), ANYTHING, [WEAK_0])
+    assert result is not None
+    assert (result.loop, len(result.states)) == (299_999, 300_002)
     long = search(graph(ring(300_000)), ANYTHING, [WEAK_0])
     assert long is not None
     assert (long.loop, len(long.states)) == (0, 300_001)
@@ -294,34 +296,34 @@ def test_a_deep_graph_does_not_overflow_the_stack() -> None:
 
 def test_a_large_automaton_costs_memory_only_where_it_is_reached() -> None:
     """The product has 12 million possible nodes, which would take 50 MB. Few are reachable, so 6 MB is enough."""
-    edges = tuple((Edge(frozenset(), min(place + 1, 199), 0),) for place in range(2000))
-    made = view(graph(ring(6000)))
-    found = find(made, Automaton(edges, 0), [WEAK_0], memory_bytes=6_000_000, poll=nothing)
-    assert found is not None
-    assert (found.loop, len(found.states)) == (199, 6200)
-    deep = tuple((Edge(frozenset(), min(place + 1, 1999), 0),) for place in range(2000))
+    edges = tuple((Edge(frozenset(), min(index + 1, 199), 0),) for index in range(2000))
+    state_graph = view(graph(ring(6000)))
+    lasso = find(state_graph, Automaton(edges, 0), [WEAK_0], memory_bytes=6_000_000, poll=no_poll)
+    assert lasso is not None
+    assert (lasso.loop, len(lasso.states)) == (199, 6200)
+    deep = tuple((Edge(frozenset(), min(index + 1, 1999), 0),) for index in range(2000))
     with pytest.raises(OutOfBudget):
-        find(made, Automaton(deep, 0), [WEAK_0], memory_bytes=6_000_000, poll=nothing)
+        find(state_graph, Automaton(deep, 0), [WEAK_0], memory_bytes=6_000_000, poll=no_poll)
 
 
 def test_any_memory_budget_gives_the_right_answer_or_runs_out() -> None:
     """Small budgets run out and large ones suffice. The message quotes the overall budget."""
     fair = [Constraint("strong", number) for number in range(64)]
     steps = [[((state + 1) % 3000, 1 << state % 64), (state * 7 % 2999, 1)] for state in range(3000)]
-    made = view(graph(steps))
-    right = find(made, ANYTHING, fair, memory_bytes=PLENTY, poll=nothing)
+    state_graph = view(graph(steps))
+    right = find(state_graph, ANYTHING, fair, memory_bytes=PLENTY, poll=no_poll)
     assert right is not None
     outcomes = []
     for budget in (int(1.3**exponent) for exponent in range(60)):
         try:
-            assert find(made, ANYTHING, fair, memory_bytes=budget, poll=nothing) == right
+            assert find(state_graph, ANYTHING, fair, memory_bytes=budget, poll=no_poll) == right
             outcomes.append(True)
         except OutOfBudget:
             outcomes.append(False)
     assert outcomes == sorted(outcomes)
     assert len(set(outcomes)) == 2
     with pytest.raises(OutOfBudget, match="the memory budget of 3 GiB ran out"):
-        find(made, ANYTHING, fair, memory_bytes=1000, limit_bytes=3 << 30, poll=nothing)
+        find(state_graph, ANYTHING, fair, memory_bytes=1000, limit_bytes=3 << 30, poll=no_poll)
 
 
 def test_more_than_64_acceptance_sets_are_refused() -> None:
@@ -348,7 +350,7 @@ def test_an_exception_from_poll_ends_the_search(error: BaseException) -> None:
     """A long search stops promptly, and its thread exits."""
     steps, enabled = cascade(4096, 4096)
     fair = [Constraint("strong", number) for number in range(4096)]
-    made = view(graph(steps, enabled=enabled), mark_words=64)
+    state_graph = view(graph(steps, enabled=enabled), mark_words=64)
     polled: list[None] = []
 
     def poll() -> None:
@@ -357,7 +359,7 @@ def test_an_exception_from_poll_ends_the_search(error: BaseException) -> None:
             raise error
 
     with pytest.raises(type(error)):
-        find(made, ANYTHING, fair, memory_bytes=PLENTY, poll=poll)
+        find(state_graph, ANYTHING, fair, memory_bytes=PLENTY, poll=poll)
     assert len(polled) == 3
     assert "cycles" not in {thread.name for thread in threading.enumerate()}
 
@@ -367,9 +369,9 @@ def test_an_exception_from_poll_ends_the_search(error: BaseException) -> None:
 
 def test_compiles_without_a_warning(tmp_path: Path) -> None:
     flags = ["-std=c11", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC"]
-    done = subprocess.run(
+    result = subprocess.run(
         ["cc", *flags, str(cycles.SOURCES / "cycles.c"), "-o", str(tmp_path / "out.so")],
         capture_output=True,
         text=True,
     )
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (result.returncode, result.stderr) == (0, "")

@@ -41,12 +41,12 @@ from tests.engine.native.specs import (
 )
 
 
-def both(model: Any, **options: Any) -> tuple[Result, Result]:
+def check_on_both_engines(model: Any, **options: Any) -> tuple[Result, Result]:
     """The results of both engines."""
     return check(model, engine="python", **options), check(model, engine="native", **options)
 
 
-def seen(result: Result) -> tuple[Any, ...]:
+def summarise(result: Result) -> tuple[Any, ...]:
     """The parts of a result that must not depend on the engine."""
     bounds = {(b.kind, b.bound, b.times, b.first_depth) for b in result.bounds_reached}
     properties = [(p.name, p.verdict, len(p.trace.steps) if p.trace else None) for p in result.properties]
@@ -63,8 +63,8 @@ def seen(result: Result) -> tuple[Any, ...]:
 @pytest.mark.parametrize("keep_going", [True, False], ids=["on", "first"])
 def test_both_engines_agree(model: Any, symmetry: bool, keep_going: bool) -> None:
     """Verdicts, counts, bounds and trace lengths match, even for values that overflow their C storage."""
-    python, native = both(model, symmetry=symmetry, keep_going=keep_going)
-    assert seen(native) == seen(python)
+    python, native = check_on_both_engines(model, symmetry=symmetry, keep_going=keep_going)
+    assert summarise(native) == summarise(python)
     assert (python.engine, native.engine) == ("python", "native")
 
 
@@ -83,8 +83,8 @@ def test_an_exception_gives_the_same_error_in_both_engines(model: Any) -> None:
 def test_a_violation_in_the_last_level_leaves_no_property_undecided() -> None:
     """All states have been expanded by then, so the other properties get verdicts too."""
     for workers in (1, 2):
-        found = check(Returning(), engine="native", workers=workers)
-        verdicts = {prop.name: prop.verdict.evidence for prop in found.properties}
+        result = check(Returning(), engine="native", workers=workers)
+        verdicts = {prop.name: prop.verdict.evidence for prop in result.properties}
         assert verdicts == {
             "forgets": Evidence.EXHAUSTIVE,
             "slowly": Evidence.VIOLATED,
@@ -95,19 +95,19 @@ def test_a_violation_in_the_last_level_leaves_no_property_undecided() -> None:
 
 def test_states_are_counted_even_if_the_group_order_overflows() -> None:
     """Thirty-six nodes have more than 2^128 permutations, but every orbit is small."""
-    found = check(Passing(nodes=36), engine="native")
-    assert found.states.distinct == 36
-    assert found.states.represented == sum(comb(36, held) * held for held in range(1, 37))
+    result = check(Passing(nodes=36), engine="native")
+    assert result.states.distinct == 36
+    assert result.states.represented == sum(comb(36, held) * held for held in range(1, 37))
 
 
 def test_an_overflowing_state_count_is_not_an_error() -> None:
     """The verdicts are still valid, but the number of represented states is unknown."""
-    found = check(Queueing(), engine="native")
-    assert found.states.distinct == 41
-    assert found["deadlock_freedom"].verdict.evidence is Evidence.VIOLATED
-    assert found.states.represented is None
-    assert any("at least 2^128 states" in note for note in found.notes)
-    assert "41 orbits represent at least 2^128 states" in " ".join(render(found).split())
+    result = check(Queueing(), engine="native")
+    assert result.states.distinct == 41
+    assert result["deadlock_freedom"].verdict.evidence is Evidence.VIOLATED
+    assert result.states.represented is None
+    assert any("at least 2^128 states" in note for note in result.notes)
+    assert "41 orbits represent at least 2^128 states" in " ".join(render(result).split())
     assert check(Queueing(nodes=20), engine="native").states.represented == sum(
         factorial(20) // factorial(left) for left in range(21)
     )
@@ -142,9 +142,9 @@ def test_simulation_rejects_an_initial_state_outside_its_types() -> None:
 
 def test_any_number_of_workers_finds_the_same() -> None:
     model = TwoPhaseCommit(rms=6)
-    one, *more = [check(model, engine="native", symmetry=False, workers=n) for n in (1, 2, 4)]
-    assert [seen(result) for result in more] == [seen(one)] * 2
-    assert one.states.distinct == 50_816
+    sequential, *parallel = [check(model, engine="native", symmetry=False, workers=n) for n in (1, 2, 4)]
+    assert [summarise(result) for result in parallel] == [summarise(sequential)] * 2
+    assert sequential.states.distinct == 50_816
 
 
 def test_counterexamples_are_shortest_with_many_workers() -> None:
@@ -156,9 +156,9 @@ def test_counterexamples_are_shortest_with_many_workers() -> None:
 
 
 def test_depth_first_visits_the_same_states() -> None:
-    found = check(TwoPhaseCommit(rms=5), engine="native", symmetry=False, search="dfs")
-    assert (found.states.distinct, found.states.generated) == (8832, 58_146)
-    assert str(found.verdict) == "exhaustive for this size"
+    result = check(TwoPhaseCommit(rms=5), engine="native", symmetry=False, search="dfs")
+    assert (result.states.distinct, result.states.generated) == (8832, 58_146)
+    assert str(result.verdict) == "exhaustive for this size"
 
 
 @pytest.mark.parametrize(
@@ -172,11 +172,11 @@ def test_depth_first_visits_the_same_states() -> None:
 )
 def test_a_budget_that_runs_out_is_unknown(budget: dict[str, Any], stopped: str) -> None:
     """The partial counts are reported along with the reason for stopping."""
-    found = check(Endless(), engine="native", **budget)
-    assert found.stopped == stopped
-    assert found.verdict.evidence is Evidence.UNKNOWN
-    assert found.exit_code == 3
-    assert found.states.distinct > 0
+    result = check(Endless(), engine="native", **budget)
+    assert result.stopped == stopped
+    assert result.verdict.evidence is Evidence.UNKNOWN
+    assert result.exit_code == 3
+    assert result.states.distinct > 0
 
 
 def test_memory_that_runs_out_is_unknown() -> None:
@@ -185,45 +185,45 @@ def test_memory_that_runs_out_is_unknown() -> None:
 
     before = psutil.Process().memory_info().rss
     limit = before + 200_000_000
-    found = check(Endless(), engine="native", memory_gib=limit / 2**30)
-    assert found.stopped is not None
-    assert found.stopped.startswith("the memory budget of ")
-    assert found.verdict.evidence is Evidence.UNKNOWN
-    assert found.states.distinct > 1_000_000
+    result = check(Endless(), engine="native", memory_gib=limit / 2**30)
+    assert result.stopped is not None
+    assert result.stopped.startswith("the memory budget of ")
+    assert result.verdict.evidence is Evidence.UNKNOWN
+    assert result.states.distinct > 1_000_000
 
 
 def test_a_search_can_be_interrupted() -> None:
-    told: list[int] = []
-    found = check(
+    counts: list[int] = []
+    result = check(
         Endless(),
         engine="native",
-        progress=lambda now: told.append(now.generated),
-        stopped=lambda: any(told),  # compiling may take long on a busy machine
+        progress=lambda now: counts.append(now.generated),
+        stopped=lambda: any(counts),  # compiling may take long on a busy machine
     )
-    assert found.stopped == "interrupted"
-    assert found.states.generated > 0
+    assert result.stopped == "interrupted"
+    assert result.states.generated > 0
 
 
 def test_progress_is_reported_while_it_runs() -> None:
     """The reported counts never decrease."""
-    told: list[int] = []
+    counts: list[int] = []
     check(
         Endless(),
         engine="native",
-        progress=lambda now: None if now.compiling else told.append(now.generated),
-        stopped=lambda: len(told) > 3,
+        progress=lambda now: None if now.compiling else counts.append(now.generated),
+        stopped=lambda: len(counts) > 3,
     )
-    assert told == sorted(told)
+    assert counts == sorted(counts)
 
 
 def test_compaction_reports_its_miss_probability_and_weakens_the_verdict() -> None:
     """The counts are unchanged here, but the verdict is only "exhaustive within bounds"."""
-    found = check(TwoPhaseCommit(rms=6), engine="native", symmetry=False, compact_bits=48)
-    assert found.states.distinct == 50_816
-    assert found.compaction is not None
-    assert found.compaction.bits == 48
-    assert 0 < found.compaction.missed < 1e-6
-    assert str(found.verdict) == "exhaustive within bounds"
+    result = check(TwoPhaseCommit(rms=6), engine="native", symmetry=False, compact_bits=48)
+    assert result.states.distinct == 50_816
+    assert result.compaction is not None
+    assert result.compaction.bits == 48
+    assert 0 < result.compaction.missed < 1e-6
+    assert str(result.verdict) == "exhaustive within bounds"
     violated = check(TwoPhaseCommitUnilateralAbort(), engine="native", compact_bits=32)
     trace = violated["consistency"].trace
     assert trace is not None
@@ -250,9 +250,9 @@ def test_without_a_compiler_the_check_falls_back_to_python_with_a_note(
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.delenv("CC", raising=False)
     monkeypatch.setattr("importlib.util.find_spec", lambda name, package=None: None)
-    found = check(TwoPhaseCommit(rms=4), symmetry=False)
-    assert found.engine == "python"
-    (note,) = [note for note in found.notes if "native engine" in note]
+    result = check(TwoPhaseCommit(rms=4), symmetry=False)
+    assert result.engine == "python"
+    (note,) = [note for note in result.notes if "native engine" in note]
     assert "there is no C compiler on this machine" in note
     assert "ziglang>=" in note
     with pytest.raises(CallError, match="no C compiler"):
@@ -267,8 +267,8 @@ def test_a_missing_compiler_named_by_cc_is_reported(monkeypatch: pytest.MonkeyPa
 
 def test_a_parameter_may_range_over_very_many_values() -> None:
     """Generated code loops over each component, so the values need not be numbered."""
-    python, native = both(Writing(nodes=3), symmetry=False, max_depth=2)
-    assert seen(native) == seen(python)
+    python, native = check_on_both_engines(Writing(nodes=3), symmetry=False, max_depth=2)
+    assert summarise(native) == summarise(python)
     assert native.states.distinct == 1 + 3 * 3 * 1000
 
 
@@ -287,20 +287,20 @@ def test_random_behaviours_do_not_depend_on_the_number_of_workers() -> None:
     """They depend on the seed."""
 
     def walked(seed: int, workers: int) -> Any:
-        found = simulate(Paxos(), behaviours=200, depth=30, seed=seed, engine="native", workers=workers)
-        assert found.engine == "native"
-        assert found.verdict.evidence is Evidence.SAMPLED
-        return [(a.name, a.taken) for a in found.actions], found.states
+        result = simulate(Paxos(), behaviours=200, depth=30, seed=seed, engine="native", workers=workers)
+        assert result.engine == "native"
+        assert result.verdict.evidence is Evidence.SAMPLED
+        return [(a.name, a.taken) for a in result.actions], result.states
 
     assert walked(1, 1) == walked(1, 3)
     assert walked(1, 1) != walked(2, 1)
 
 
 def test_random_behaviours_find_violations() -> None:
-    found = simulate(TwoPhaseCommitUnilateralAbort(), behaviours=5000, depth=40, engine="native")
-    trace = found["consistency"].trace
+    result = simulate(TwoPhaseCommitUnilateralAbort(), behaviours=5000, depth=40, engine="native")
+    trace = result["consistency"].trace
     assert trace is not None
-    assert found.exit_code == 1
+    assert result.exit_code == 1
     assert trace.steps[0].action is None
 
 
@@ -317,14 +317,14 @@ def test_depth_first_search_with_compaction_is_rejected() -> None:
 
 def test_a_violated_property_is_not_evaluated_again() -> None:
     """It would raise in another state of the same level, yet both engines report the violation."""
-    python, native = both(FailsAndRaises())
-    for found in (python, native):
-        trace = found["holds"].trace
+    python, native = check_on_both_engines(FailsAndRaises())
+    for result in (python, native):
+        trace = result["holds"].trace
         assert trace is not None
         assert len(trace.steps) == 31
 
 
-def replayed(model: Any, result: Result, name: str) -> list[Any]:
+def replay_states(model: Any, result: Result, name: str) -> list[Any]:
     """Replay a trace with the spec's own functions, and return its states."""
     trace = result[name].trace
     assert trace is not None
@@ -340,12 +340,12 @@ def replayed(model: Any, result: Result, name: str) -> list[Any]:
 def test_long_traces_replay_on_the_spec(symmetry: bool, wide: int, search: Any) -> None:
     """Traces are rebuilt from stored states, including steps that escape to CPython."""
     model = Falls(most=60, wide=wide)
-    found = check(model, engine="native", symmetry=symmetry, search=search, keep_going=True)
+    result = check(model, engine="native", symmetry=symmetry, search=search, keep_going=True)
     for name in ("not_at_the_top", "not_onto_the_top", "top"):
-        states = replayed(model, found, name)
+        states = replay_states(model, result, name)
         assert len(states) == 121
         assert set(states[-1].at.values()) == {60}
-    assert any("CPython ran `climbs`" in note for note in found.notes) == (wide > 1)
+    assert any("CPython ran `climbs`" in note for note in result.notes) == (wide > 1)
 
 
 @pytest.fixture
@@ -367,21 +367,21 @@ def test_a_witness_is_omitted_after_the_timeout_but_the_verdict_stays(
 ) -> None:
     """The depth is known without rebuilding the trace."""
     monkeypatch.setattr("checker.engine.native.outcome.GRACE_S", 0.0)
-    found = check(Ladder(), engine="native", timeout_s=3600)
-    assert found.stopped is None
-    assert found.holds
-    top = found["top"]
+    result = check(Ladder(), engine="native", timeout_s=3600)
+    assert result.stopped is None
+    assert result.holds
+    top = result["top"]
     assert (top.verdict.evidence, top.trace) == (Evidence.WITHIN_BOUNDS, None)
     assert top.evidence == "reached at depth 19"
-    (note,) = [text for text in found.notes if text.startswith("the witness of `top` is omitted: ")]
+    (note,) = [text for text in result.notes if text.startswith("the witness of `top` is omitted: ")]
     assert "the time budget of 3600 s ran out before its 19 states were reconstructed." in note
-    assert "is omitted" in " ".join(render(found).split())
+    assert "is omitted" in " ".join(render(result).split())
 
 
 @pytest.mark.usefixtures("late_after_the_search")
 def test_a_counterexample_is_rebuilt_even_after_the_timeout() -> None:
-    found = check(Falls(), engine="native", timeout_s=3600, properties=["not_at_the_top"])
-    trace = found["not_at_the_top"].trace
+    result = check(Falls(), engine="native", timeout_s=3600, properties=["not_at_the_top"])
+    trace = result["not_at_the_top"].trace
     assert trace is not None
     assert len(trace.steps) == 19
 
@@ -402,5 +402,5 @@ def test_no_initial_state_is_the_same_error_from_both_engines(act: Callable[...,
 def test_an_exception_without_a_message_leaves_no_trailing_colon(engine: Any) -> None:
     with pytest.raises(SpecError) as raised:
         check(AssertsNothingMore(), engine=engine)
-    what = "the action `forget` of `AssertsNothingMore` raised AssertionError"
-    assert raised.value.problem.what == what
+    message = "the action `forget` of `AssertsNothingMore` raised AssertionError"
+    assert raised.value.problem.what == message

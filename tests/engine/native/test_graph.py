@@ -23,7 +23,7 @@ from checker.lang.errors import SpecError
 from checker.lang.temporal import taken
 from checker.library.discovery import find, library
 from tests.engine.native.emit.harness import WARNINGS
-from tests.engine.native.graphs import Compared, compared, everything, letters_of, symmetric
+from tests.engine.native.graphs import Compared, add_all_letters, compare_graphs, letters_of, symmetric
 from tests.engine.native.letter_models import Counters, Lamps, Leapfrog, Node, around, members
 from tests.engine.native.specs import Detour, Fenced, Judges, Ladder, Passing, Returning, Writing
 from tests.manifest import PYTHON_ONLY
@@ -40,18 +40,20 @@ SPECS = [
 """Variants share nearly all their code with an original; this one has the largest type of messages."""
 
 
-def same(found: Compared) -> Compared:
+def assert_same_graphs(comparison: Compared) -> Compared:
     """Assert that the native and Python graphs are equal and not trivial."""
-    assert found.native == found.python
-    assert found.sorted
-    assert len(found.native.states) > 1
-    return found
+    assert comparison.native == comparison.python
+    assert comparison.sorted
+    assert len(comparison.native.states) > 1
+    return comparison
 
 
 @pytest.mark.parametrize("spec", SPECS)
 def test_the_graph_of_a_spec_is_that_of_cpython(spec: str) -> None:
     """Compares atoms, enabled and taken steps, and initial states, for up to 400 states of every library spec."""
-    same(compared(find(spec)(**SMALL.get(spec, {})), everything, budget=Budget(max_states=400)))
+    assert_same_graphs(
+        compare_graphs(find(spec)(**SMALL.get(spec, {})), add_all_letters, budget=Budget(max_states=400))
+    )
 
 
 @pytest.mark.parametrize("model", [Lamps(), Counters()], ids=lambda m: type(m).__name__)
@@ -59,9 +61,9 @@ def test_the_graph_of_a_spec_is_that_of_cpython(spec: str) -> None:
 @pytest.mark.parametrize("order", ["bfs", "dfs"])
 def test_lambdas_with_members_and_conditions(model: Any, choose: Any, order: Any) -> None:
     """Covers captured variables, keyword and positional arguments, unions of steps, and next-state conditions."""
-    found = same(compared(model, choose, order=order))
-    assert len(set(found.native.atoms)) > 1
-    assert len({mark for steps in found.native.steps for _, mark in steps}) > 4
+    comparison = assert_same_graphs(compare_graphs(model, choose, order=order))
+    assert len(set(comparison.native.atoms)) > 1
+    assert len({mark for steps in comparison.native.steps for _, mark in steps}) > 4
 
 
 @pytest.mark.parametrize(
@@ -71,14 +73,14 @@ def test_lambdas_with_members_and_conditions(model: Any, choose: Any, order: Any
 )
 def test_escapes_bounds_and_boundary(model: Any) -> None:
     """Some actions escape to CPython. A step that exceeds a bound or the boundary is enabled but has no edge."""
-    same(compared(model))
+    assert_same_graphs(compare_graphs(model))
 
 
 def test_cpython_evaluates_the_actions_and_atoms_that_escape() -> None:
     """Control for the test above: its models really do escape."""
-    assert compared(Detour()).escapes > 0
-    with_atoms = compared(Returning(), around_escaping)
-    assert same(with_atoms).escapes >= len(with_atoms.native.states)
+    assert compare_graphs(Detour()).escapes > 0
+    with_atoms = compare_graphs(Returning(), around_escaping)
+    assert assert_same_graphs(with_atoms).escapes >= len(with_atoms.native.states)
     assert len(set(with_atoms.native.atoms)) > 1
 
 
@@ -91,37 +93,39 @@ def around_escaping(model: Any, letters: Letters) -> None:
 @pytest.mark.parametrize("model", [Passing(nodes=4), Lamps(), Ladder(wide=10**9, nodes=3, most=14)],
                          ids=lambda m: type(m).__name__)  # fmt: skip
 def test_with_symmetry_states_are_canonical_forms(model: Any) -> None:
-    found = same(compared(model, symmetric, symmetry=True))
-    assert len(found.native.states) < len(compared(model, symmetric).native.states)
+    comparison = assert_same_graphs(compare_graphs(model, symmetric, symmetry=True))
+    assert len(comparison.native.states) < len(compare_graphs(model, symmetric).native.states)
 
 
 def test_successors_computed_by_cpython_are_canonicalised() -> None:
     """Covers an action that escapes in a search with symmetry."""
-    found = same(compared(Leapfrog(), symmetric, symmetry=True))
-    assert found.escapes > 10
-    assert [len(steps) for steps in found.native.steps] == [1] * 28 + [0]
+    comparison = assert_same_graphs(compare_graphs(Leapfrog(), symmetric, symmetry=True))
+    assert comparison.escapes > 10
+    assert [len(steps) for steps in comparison.native.steps] == [1] * 28 + [0]
 
 
 def test_states_are_numbered_in_the_order_of_their_words() -> None:
     """Depth-first search sorts all states together, and breadth-first search sorts each level."""
-    deep = same(compared(Counters(most=40), around, order="dfs"))
+    deep = assert_same_graphs(compare_graphs(Counters(most=40), around, order="dfs"))
     assert deep.words == sorted(deep.words)
-    wide = same(compared(Counters(most=40), around))
+    wide = assert_same_graphs(compare_graphs(Counters(most=40), around))
     assert (sorted(wide.words), wide.words == sorted(wide.words)) == (deep.words, False)
     assert wide.native.initial == list(range(len(wide.native.initial)))
 
 
 def test_a_step_within_an_orbit_is_a_self_loop() -> None:
     """It changes the state but not its canonical form, so it is not stuttering."""
-    found = same(compared(Lamps(), symmetric, symmetry=True))
-    assert any(target == number for number, steps in enumerate(found.native.steps) for target, _ in steps)
+    comparison = assert_same_graphs(compare_graphs(Lamps(), symmetric, symmetry=True))
+    assert any(
+        target == number for number, steps in enumerate(comparison.native.steps) for target, _ in steps
+    )
 
 
 @pytest.mark.parametrize("symmetry", [False, True], ids=["whole", "symmetry"])
 def test_the_arrays_do_not_depend_on_the_workers(symmetry: bool) -> None:
     """State numbers, label numbers and edge order are deterministic."""
     model = find("paxos")(values=1) if not symmetry else Passing(nodes=9)
-    choose = symmetric if symmetry else everything
+    choose = symmetric if symmetry else add_all_letters
     arrays = [compared_arrays(model, choose, symmetry, workers) for workers in (1, 2, 3)]
     assert arrays[1] == arrays[0]
     assert arrays[2] == arrays[0]
@@ -129,14 +133,17 @@ def test_the_arrays_do_not_depend_on_the_workers(symmetry: bool) -> None:
 
 
 def compared_arrays(model: Any, choose: Any, symmetry: bool, workers: int) -> tuple[Any, ...]:
-    return compared(model, choose, symmetry=symmetry, workers=workers).arrays
+    return compare_graphs(model, choose, symmetry=symmetry, workers=workers).arrays
 
 
 def test_escapes_do_not_affect_the_numbering() -> None:
     """States that CPython adds are sorted with the rest."""
-    found = [same(compared(Ladder(wide=10**9, most=40), members_of_hands, workers=n)) for n in (1, 3)]
-    assert found[1].arrays == found[0].arrays
-    assert found[0].escapes > 0
+    comparisons = [
+        assert_same_graphs(compare_graphs(Ladder(wide=10**9, most=40), members_of_hands, workers=n))
+        for n in (1, 3)
+    ]
+    assert comparisons[1].arrays == comparisons[0].arrays
+    assert comparisons[0].escapes > 0
 
 
 def members_of_hands(model: Any, letters: Letters) -> None:
@@ -148,18 +155,19 @@ def members_of_hands(model: Any, letters: Letters) -> None:
 
 def test_a_search_that_ended_at_a_budget_has_a_graph_of_what_it_stored() -> None:
     """A step to a state that was not stored is enabled but has no edge."""
-    found = same(compared(Counters(most=30), around, budget=Budget(max_states=100)))
-    assert found.found.stopped is not None
-    assert len(found.native.states) == 100
+    comparison = assert_same_graphs(compare_graphs(Counters(most=30), around, budget=Budget(max_states=100)))
+    assert comparison.found.stopped is not None
+    assert len(comparison.native.states) == 100
     assert any(
-        enabled and not steps for enabled, steps in zip(found.native.enabled, found.native.steps, strict=True)
+        enabled and not steps
+        for enabled, steps in zip(comparison.native.enabled, comparison.native.steps, strict=True)
     )
 
 
 def test_more_marks_and_atoms_than_a_word_holds() -> None:
-    found = same(compared(Counters(), many))
-    assert max(found.native.atoms).bit_length() > 64
-    assert max(found.native.enabled).bit_length() > 128
+    comparison = assert_same_graphs(compare_graphs(Counters(), many))
+    assert max(comparison.native.atoms).bit_length() > 64
+    assert max(comparison.native.enabled).bit_length() > 128
 
 
 def many(model: Any, letters: Letters) -> None:
@@ -167,10 +175,10 @@ def many(model: Any, letters: Letters) -> None:
     for n in range(70):
         letters.atom(lambda s, n=n: (s.x + n) % 3 == 0)
     for n in range(150):
-        letters.mark(taken(model.add, where=numbered(n)))
+        letters.mark(taken(model.add, where=make_step_condition(n)))
 
 
-def numbered(n: int) -> Any:
+def make_step_condition(n: int) -> Any:
     """A different step condition for each number."""
     return lambda s, by: (s.x + by + n) % 5 == 0
 
@@ -180,22 +188,22 @@ def test_memory_counts_against_the_budget() -> None:
     refused: list[tuple[str, bool]] = []
 
     def work(search: FinishedSearch) -> None:
-        room = 1000
+        capacity = 1000
         while True:
             graph = NativeGraph(search)
             try:
-                graph.make(room)
+                graph.make(capacity)
             except OutOfBudget as spent:
-                refused.append((spent.reason, graph.bytes[1] <= room))
+                refused.append((spent.reason, graph.bytes[1] <= capacity))
             else:
-                assert graph.bytes[0] <= graph.bytes[1] <= room
+                assert graph.bytes[0] <= graph.bytes[1] <= capacity
                 graph.close()
                 return
             finally:
                 graph.close()
-            room = room * 21 // 20
+            capacity = capacity * 21 // 20
 
-    same(compared(Ladder(wide=10**9, most=40), members_of_hands, work=work))
+    assert_same_graphs(compare_graphs(Ladder(wide=10**9, most=40), members_of_hands, work=work))
     assert len(refused) > 20
     assert all(kept and reason.startswith("the memory budget") for reason, kept in refused)
 
@@ -209,12 +217,14 @@ def test_building_a_graph_can_be_interrupted() -> None:
         with pytest.raises(OutOfBudget, match="interrupted"), graph:
             pass
 
-    same(compared(Counters(most=30), around, work=work))
+    assert_same_graphs(compare_graphs(Counters(most=30), around, work=work))
 
 
 def test_an_atom_that_raises_gives_the_reference_engines_error() -> None:
     with pytest.raises(SpecError) as raised:
-        compared(Counters(), lambda model, letters: letters.atom(lambda s: 6 // (s.x - 2) >= 0) and None)
+        compare_graphs(
+            Counters(), lambda model, letters: letters.atom(lambda s: 6 // (s.x - 2) >= 0) and None
+        )
     assert "ZeroDivisionError" in raised.value.problem.what or "raise" in raised.value.problem.what
 
 
@@ -230,7 +240,7 @@ def test_an_atom_that_raises_gives_the_reference_engines_error() -> None:
 def test_an_atom_outside_the_subset_is_an_error_with_a_location(predicate: Any, code: str) -> None:
     """This lets the check fall back to the reference engine."""
     with pytest.raises(SpecError) as raised:
-        compared(Counters(), lambda model, letters: letters.atom(predicate) and None)
+        compare_graphs(Counters(), lambda model, letters: letters.atom(predicate) and None)
     assert raised.value.problem.code.startswith(code)
     assert raised.value.problem.at is not None
 
@@ -238,7 +248,7 @@ def test_an_atom_outside_the_subset_is_an_error_with_a_location(predicate: Any, 
 def test_a_method_of_another_model_is_refused() -> None:
     """Its constants are not those of the model that is compiled."""
     with pytest.raises(SpecError) as raised:
-        compared(Counters(), lambda model, letters: letters.atom(Counters(most=7).low) and None)
+        compare_graphs(Counters(), lambda model, letters: letters.atom(Counters(most=7).low) and None)
     assert raised.value.problem.code == "subset/call"
 
 
@@ -259,10 +269,10 @@ def test_the_code_has_no_warnings(model: Any, compiler: str, tmp_path: Path) -> 
     # clang lacks one of gcc's options, and warns where a quantifier compares a member with itself.
     flags = WARNINGS + ["-Wno-unknown-warning-option", "-Wno-tautological-compare"] * (compiler == "clang")
     command = [compiler, "-std=gnu11", "-O1", *flags, f"-I{RUNTIME}", "-shared", "-fPIC", "-pthread"]
-    done = subprocess.run(
+    result = subprocess.run(
         [*command, str(source), "-o", str(tmp_path / "unit.so")], capture_output=True, text=True
     )
-    assert done.stderr == ""
+    assert result.stderr == ""
 
 
 def test_a_large_universe_of_choices() -> None:
@@ -273,5 +283,7 @@ def test_a_large_universe_of_choices() -> None:
         letters.mark(taken(model.writes, first))
         letters.atom(lambda s: first in s.sent)
 
-    found = same(compared(Writing(nodes=2, room=1), choose, budget=Budget(max_states=20)))
-    assert sum(mark >> 1 & 1 for steps in found.native.steps for _, mark in steps) == 1
+    comparison = assert_same_graphs(
+        compare_graphs(Writing(nodes=2, room=1), choose, budget=Budget(max_states=20))
+    )
+    assert sum(mark >> 1 & 1 for steps in comparison.native.steps for _, mark in steps) == 1

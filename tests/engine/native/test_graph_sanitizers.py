@@ -14,7 +14,7 @@ from checker.engine.native.cache import RUNTIME
 from checker.engine.native.generate import generate_code
 from checker.engine.temporal.alphabet import Letters
 from checker.lang.temporal import taken
-from tests.engine.native.graphs import everything, letters_of
+from tests.engine.native.graphs import add_all_letters, letters_of
 from tests.engine.native.letter_models import Counters, around
 from tests.engine.native.runtime.harness import MODELS, compiler
 from tests.engine.native.specs import Ladder, Passing
@@ -32,7 +32,11 @@ def rungs(model: Any, letters: Letters) -> None:
 @pytest.mark.parametrize("sanitizer", SANITIZERS)
 @pytest.mark.parametrize(
     ("model", "choose"),
-    [(Counters(most=60), around), (Ladder(wide=10**9, most=120), rungs), (Passing(nodes=10), everything)],
+    [
+        (Counters(most=60), around),
+        (Ladder(wide=10**9, most=120), rungs),
+        (Passing(nodes=10), add_all_letters),
+    ],
     ids=["plain", "escapes", "forwards"],
 )
 def test_sanitizers_report_nothing(tmp_path: Path, sanitizer: str, model: Any, choose: Any) -> None:
@@ -45,5 +49,5 @@ def test_sanitizers_report_nothing(tmp_path: Path, sanitizer: str, model: Any, c
     command = [compiler(), *flags, f"-fsanitize={SANITIZERS[sanitizer]}", str(source), "-o", str(driver)]
     built = subprocess.run(command, capture_output=True, text=True)
     assert built.returncode == 0, built.stderr
-    done = subprocess.run([str(driver)], capture_output=True, text=True, timeout=120)
-    assert (done.returncode, done.stderr, done.stdout) == (0, "", "")
+    result = subprocess.run([str(driver)], capture_output=True, text=True, timeout=120)
+    assert (result.returncode, result.stderr, result.stdout) == (0, "", "")

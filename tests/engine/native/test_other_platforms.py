@@ -15,7 +15,7 @@ from checker.engine.native.quick_build import model_unit, runtime_unit
 from checker.library.discovery import library
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.engine.native.cross_compilation import MACHINES, WARNINGS, c_of, complaints
+from tests.engine.native.cross_compilation import MACHINES, WARNINGS, complaints, generate_c
 from tests.engine.native.runtime.harness import MODELS
 from tests.engine.native.specs import Ladder
 from tests.manifest import PYTHON_ONLY
@@ -39,7 +39,7 @@ def test_clang_accepts_generated_code(
 ) -> None:
     """This includes the code for temporal properties and symmetry."""
     source = tmp_path / "model.c"
-    text = c_of(model, monkeypatch)
+    text = generate_c(model, monkeypatch)
     for unit in (text, model_unit(text, "model").text, runtime_unit().text):
         source.write_text(unit, encoding="utf-8")
         # In the shared runtime the model's sizes are ints that the compiler cannot know to be positive.
@@ -55,11 +55,11 @@ def test_clang_accepts_every_library_spec_for_macos(
 ) -> None:
     model = next(entry.cls for entry in library()[0] if entry.id == spec)
     source = tmp_path / "model.c"
-    source.write_text(c_of(model(), monkeypatch), encoding="utf-8")
+    source.write_text(generate_c(model(), monkeypatch), encoding="utf-8")
     assert complaints(source, "arm64-apple-macosx11") == ""
 
 
-def on_arm(source: Path, program: Path) -> list[str]:
+def run_on_arm(source: Path, program: Path) -> list[str]:
     """The output of a C program on emulated 64-bit Arm. Skips the test without a cross compiler and QEMU."""
     tools = [shutil.which(name) for name in ("aarch64-linux-gnu-gcc", "qemu-aarch64")]
     if None in tools:
@@ -68,15 +68,15 @@ def on_arm(source: Path, program: Path) -> list[str]:
         )
     compiler, emulator = map(str, tools)
     subprocess.run([compiler, *ARM, str(source), "-o", str(program)], check=True)
-    done = subprocess.run([emulator, str(program)], capture_output=True, text=True)
-    assert (done.returncode, done.stderr) == (0, "")
-    return done.stdout.splitlines()
+    result = subprocess.run([emulator, str(program)], capture_output=True, text=True)
+    assert (result.returncode, result.stderr) == (0, "")
+    return result.stdout.splitlines()
 
 
 @pytest.mark.external
 def test_escapes_work_on_arm(tmp_path: Path) -> None:
     """The driver searches a graph with escapes, and compares one thread with several."""
-    printed = on_arm(MODELS / "driver.c", tmp_path / "driver")
+    printed = run_on_arm(MODELS / "driver.c", tmp_path / "driver")
     assert [line.split(":")[0] for line in printed] == ["breadth first", "stopped at a violation", "compact"]
 
 
@@ -88,7 +88,7 @@ def test_state_counts_on_arm_match_python(
     """Checked with one thread and with four."""
     source = tmp_path / "model.c"
     driver = (MODELS / "search_driver.c").read_text(encoding="utf-8")
-    source.write_text(c_of(model, monkeypatch) + driver, encoding="utf-8")
+    source.write_text(generate_c(model, monkeypatch) + driver, encoding="utf-8")
     states = check(model, engine="python").states
     expected = f"1 {states.distinct} {states.generated} {states.depth}"
-    assert on_arm(source, tmp_path / "driver") == [expected, expected]
+    assert run_on_arm(source, tmp_path / "driver") == [expected, expected]

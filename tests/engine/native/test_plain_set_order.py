@@ -297,9 +297,9 @@ def test_each_member_comes_first_and_last(spec, engine):
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_three_members_are_tried_in_every_order(engine):
-    for wanted in permutations(range(3)):
+    for expected in permutations(range(3)):
         with pytest.raises(SpecError, match="depends on the order"):
-            check_model(OneOrderOfThree(wanted), engine=engine)
+            check_model(OneOrderOfThree(expected), engine=engine)
 
 
 @pytest.mark.parametrize("engine", ENGINES)

@@ -153,15 +153,15 @@ def compare(model, widest):
 
 def test_instances_that_reach_their_bounds_share_a_library(shared):
     widest = WidestInstance(Filling(4, 3), ("most", "room"))
-    for most, room in (0, 1), (1, 2), (2, 1), (3, 1):
-        assert compare(Filling(most, room), widest)
+    for limit, capacity in (0, 1), (1, 2), (2, 1), (3, 1):
+        assert compare(Filling(limit, capacity), widest)
     assert len(set(shared)) == 1
     assert None not in shared
 
 
 def test_a_property_is_checked_on_a_state_beyond_the_lowered_bounds(shared):
     widest = WidestInstance(Overfilled(4), ("most",))
-    assert [compare(Overfilled(most), widest) for most in (1, 2)] == [True, False]
+    assert [compare(Overfilled(limit), widest) for limit in (1, 2)] == [True, False]
     assert None not in shared
 
 
@@ -233,5 +233,5 @@ class Counting(Model[Twins]):
 
 
 def test_equal_unions_keep_the_constants_that_bound_them():
-    for most, room in (1, 1), (1, 2):
-        assert compare(Counting(most, room), WidestInstance(Counting(3, 3), ("most", "room")))
+    for limit, capacity in (1, 1), (1, 2):
+        assert compare(Counting(limit, capacity), WidestInstance(Counting(3, 3), ("most", "room")))

@@ -38,7 +38,7 @@ def mirror(*fields: tuple[str, Any]) -> type[ctypes.Structure]:
 X, Y, Z = ("x", c_uint64), ("y", c_uint64), ("z", ctypes.c_uint32)
 
 
-def compiled(structure: type[ctypes.Structure], **colours: int) -> None:
+def compile_with_asserts(structure: type[ctypes.Structure], **colours: int) -> None:
     """Compile the C above with static asserts for a ctypes structure and an enum."""
     numbers: Any = IntEnum("Colour", colours)
     text = C + static_asserts({"Point": structure}, {"COLOUR_": numbers})
@@ -46,11 +46,11 @@ def compiled(structure: type[ctypes.Structure], **colours: int) -> None:
 
 
 def test_matching_declarations_compile() -> None:
-    compiled(mirror(X, Y, Z), RED=1, BLUE=2)
+    compile_with_asserts(mirror(X, Y, Z), RED=1, BLUE=2)
 
 
 @pytest.mark.parametrize(
-    ("fields", "said"),
+    ("fields", "message"),
     [
         ((Y, X, Z), "here.Point has y at a different offset"),
         ((X, Y, ("z", ctypes.c_uint16)), "here.Point has z at a different offset"),
@@ -58,26 +58,30 @@ def test_matching_declarations_compile() -> None:
     ],
     ids=["moved", "narrower", "missing"],
 )
-def test_a_field_that_differs_is_named(fields: Any, said: str) -> None:
+def test_a_field_that_differs_is_named(fields: Any, message: str) -> None:
     with pytest.raises(CallError) as raised:
-        compiled(mirror(*fields))
-    assert said in str(raised.value)
+        compile_with_asserts(mirror(*fields))
+    assert message in str(raised.value)
 
 
 def test_an_enum_value_that_differs_is_named() -> None:
     with pytest.raises(CallError, match="Colour has another BLUE"):
-        compiled(mirror(X, Y, Z), RED=1, BLUE=3)
+        compile_with_asserts(mirror(X, Y, Z), RED=1, BLUE=3)
 
 
 def test_every_shared_structure_has_static_asserts() -> None:
     """A structure or enum that is added to the C interface must be added to the asserts too."""
     own = [
-        one
-        for one in vars(library).values()
-        if isinstance(one, type) and issubclass(one, (ctypes.Structure, IntEnum)) and one is not IntEnum
+        value
+        for value in vars(library).values()
+        if isinstance(value, type) and issubclass(value, (ctypes.Structure, IntEnum)) and value is not IntEnum
     ]
     assert len(own) >= 8
-    assert [one.__name__ for one in own if f"library.{one.__name__} " not in library.STATIC_ASSERTS] == []
+    assert [
+        structure.__name__
+        for structure in own
+        if f"library.{structure.__name__} " not in library.STATIC_ASSERTS
+    ] == []
 
 
 # -- rules ----------------------------------------------------------------------------------------
@@ -97,11 +101,11 @@ print(len(simulate(model, engine="native", behaviours=20).violated))
 def test_searches_violate_no_runtime_assertion(tmp_path: Path) -> None:
     """Covers searches with and without symmetry, in every order, and with lassos and refinements."""
     environment = {**os.environ, "CFLAGS": f"{CHECKED} -O1", "QUORATE_CACHE": str(tmp_path)}
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", SEARCHES], env=environment, capture_output=True, text=True, timeout=300
     )
-    assert (done.returncode, done.stderr) == (0, "")
-    assert done.stdout.split() == ["0"] * 5
+    assert (result.returncode, result.stderr) == (0, "")
+    assert result.stdout.split() == ["0"] * 5
 
 
 def test_a_failed_runtime_assertion_aborts_the_process(tmp_path: Path) -> None:
@@ -115,7 +119,7 @@ def test_a_failed_runtime_assertion_aborts_the_process(tmp_path: Path) -> None:
     driver = tmp_path / "driver"
     flags = ["-std=c11", "-O1", "-w", "-pthread", f"-I{table.parent}", "-DWIDTH=1", CHECKED]
     subprocess.run([compiler(), *flags, str(MODELS / "driver.c"), "-o", str(driver)], check=True)
-    done = subprocess.run([str(driver)], capture_output=True, text=True, timeout=120)
-    assert done.returncode != 0
-    assert "storage_write" in done.stderr
-    assert "w->room > 0" in done.stderr
+    result = subprocess.run([str(driver)], capture_output=True, text=True, timeout=120)
+    assert result.returncode != 0
+    assert "storage_write" in result.stderr
+    assert "w->room > 0" in result.stderr

@@ -82,7 +82,7 @@ def compare_steps(model, expected, *, any_crashes=False, choices=range(Reduction
             system, Permutations(sorts), any_crashes=any_crashes, skips_idle_steps=skips_idle_steps
         )
         states = {world: tables.split(world) for world in {after for _, after in expected}}
-        wanted = {(states[before], states[after]) for before, after in expected}
+        target = {(states[before], states[after]) for before, after in expected}
         assert all(tables.join(state) == world for world, state in states.items())
         for reductions in map(Reductions, choices):
             recorder, failures = Recorder(tables.tracker), []
@@ -91,9 +91,9 @@ def compare_steps(model, expected, *, any_crashes=False, choices=range(Reduction
                 assert Reductions.SUBSUMPTION not in reductions
                 continue
             assert not failures
-            assert not wanted - recorder.steps, ("missed", reductions, sorts)
+            assert not target - recorder.steps, ("missed", reductions, sorts)
             # Only a lossy model can leave a message out, for instance one that exceeds its type.
-            assert not (model.lossy and recorder.steps - wanted), ("invented", reductions, sorts)
+            assert not (model.lossy and recorder.steps - target), ("invented", reductions, sorts)
             counters[reductions] = engine.counters
         tables.audit(lambda: None)
 

@@ -73,6 +73,6 @@ def test_equivalent_results_are_symmetric(tmp_path, name, own, others):
 
 def test_handler_runs_once_whatever_the_timers_are(tmp_path, monkeypatch):
     calls, call = [], ClusterTransitions._call
-    monkeypatch.setattr(ClusterTransitions, "_call", lambda *given: calls.append(given) or call(*given))
+    monkeypatch.setattr(ClusterTransitions, "_call", lambda *args: calls.append(args) or call(*args))
     search(tmp_path, TICKS, EXPIRES)
     assert len(calls) == len(set(calls)) > 0

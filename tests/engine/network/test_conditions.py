@@ -57,7 +57,7 @@ METHODS = [name for name, value in vars(Cluster).items() if inspect.isfunction(v
 @pytest.mark.parametrize("name", sorted(set(METHODS) - FREE))
 def test_override_is_refused(tmp_path, name):
     names = ", ".join(list(inspect.signature(getattr(Cluster, name)).parameters)[1:])
-    typed = ", ".join(each + TYPES.get(each, "") for each in names.split(", "))
+    typed = ", ".join(word + TYPES.get(word, "") for word in names.split(", "))
     override = write_method(f"{name}(self, {typed})", f"[super().{name}({names})][0]")
     with pytest.raises(Unsupported, match=name):
         require_conditions(declare(load(tmp_path, write_spec(override)).Spec(crashes=1)))
@@ -381,7 +381,7 @@ def test_identity_as_a_shortcut(run):
 )
 def test_property_about_the_network_keeps_the_bounded_search(run, prop):
     result = run(write_spec(prop, write_property(BELOW_THREE, "other"), header=HELPERS))
-    assert [each.name for each in result.violated] == ["safe"]
+    assert [candidate.name for candidate in result.violated] == ["safe"]
     assert any(note.code is NoteCode.BOUNDED_NETWORK and "`safe`" in note for note in result.notes)
 
 

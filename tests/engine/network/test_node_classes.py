@@ -163,8 +163,8 @@ def test_an_equal_value_of_another_type_is_an_error(tmp_path):
 )
 def test_a_method_cannot_change_a_global_through_self(tmp_path, call):
     handler = f"{call}; self.is_done = TALLY.is_done\n\n    def finish(self):\n        self.is_done = not self.is_done"
-    more = (
+    extra = (
         "class Tally:\n    is_done = False\nTALLY, Alias, finish, BOX = Tally(), Node, Node.finish, (Node,)\n"
     )
     with pytest.raises(SpecError, match=r"(?i)tally"):
-        check(define(tmp_path, handler, more=more), unbounded_network=True, deadlock=False)
+        check(define(tmp_path, handler, more=extra), unbounded_network=True, deadlock=False)

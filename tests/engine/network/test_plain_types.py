@@ -163,10 +163,10 @@ class Spec(Cluster[Node, bool, {kind}, None, bool]):
 @pytest.mark.parametrize(("limit", "exit_code"), [(0, 1), (2, 0)])
 @pytest.mark.parametrize("fifo", [False, True])
 @pytest.mark.parametrize(
-    ("kind", "first", "second"),
+    ("type_text", "first", "second"),
     [("str", "'ping'", "'pong'"), ("int", "40", "41"), ("tuple[str, int]", "('ping', 9)", "('pong', 9)")],
 )
-def test_messages_that_are_not_records(run, kind, first, second, fifo, limit, exit_code):
-    text = BARE_MESSAGES.format(kind=kind, first=first, second=second, fifo=fifo, limit=limit)
+def test_messages_that_are_not_records(run, type_text, first, second, fifo, limit, exit_code):
+    text = BARE_MESSAGES.format(kind=type_text, first=first, second=second, fifo=fifo, limit=limit)
     result = run(text, unbounded_network=not fifo)
     assert (result.exit_code, result.engine == "tables") == (exit_code, not fifo), result.notes

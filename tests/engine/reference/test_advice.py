@@ -8,16 +8,16 @@ import pytest
 
 from checker import check
 from checker.lang.errors import SpecError
-from tests.lang.mistake_templates import COUNTER, counter, declared
+from tests.lang.mistake_templates import COUNTER, counter, declare_source
 
 ACTION = "@action\ndef errs(self, s: State, a: Client, b: Client) -> State | None:\n    "
 
 
-def told(folder: Path, text: str) -> str:
+def get_advice(folder: Path, text: str) -> str:
     """The suggested fix in the error that a check raises."""
-    made = declared(folder, text)
+    declaration = declare_source(folder, text)
     with pytest.raises(SpecError) as raised:
-        check(made.model, deadlock=False)
+        check(declaration.model, deadlock=False)
     assert raised.value.problem.at is not None
     return raised.value.problem.instead
 
@@ -52,12 +52,12 @@ def told(folder: Path, text: str) -> str:
 )
 def test_the_remedy_fits_the_line(tmp_path: Path, line: str, instead: str) -> None:
     """Each case is one line of an action."""
-    assert told(tmp_path, counter(ACTION + line)).startswith(instead)
+    assert get_advice(tmp_path, counter(ACTION + line)).startswith(instead)
 
 
 def test_a_property_that_does_not_return_on_every_path_gets_advice(tmp_path: Path) -> None:
     text = counter("@always\ndef low(self, s: State) -> bool:\n    if s.x > 9:\n        return False")
-    assert told(tmp_path, text).startswith("Return the condition, on every path through the function")
+    assert get_advice(tmp_path, text).startswith("Return the condition, on every path through the function")
 
 
 FIELD = """
@@ -95,4 +95,4 @@ class Made(Model[Lock]):
 )
 def test_a_class_attribute_without_a_type_or_value_is_named(tmp_path: Path, start: str, instead: str) -> None:
     """The error points at its first use in the spec."""
-    assert told(tmp_path, COUNTER + FIELD.format(start=start)).startswith(instead)
+    assert get_advice(tmp_path, COUNTER + FIELD.format(start=start)).startswith(instead)

@@ -268,7 +268,7 @@ class TooMuchAtStart(Sound):
         return evolve(START, bag=Bag([1, 1, 1]))
 
 
-def fails(model: Model[Any]) -> SpecError:
+def expect_error(model: Model[Any]) -> SpecError:
     """The SpecError that checking a model raises."""
     with pytest.raises(SpecError) as raised:
         check(model)
@@ -310,7 +310,7 @@ def test_the_base_model_passes() -> None:
 )
 def test_a_spec_error_is_named_and_located(model: Model[Any], code: str, names: str) -> None:
     """The error has its code, names the action or predicate, and points into this file."""
-    problem = fails(model).problem
+    problem = expect_error(model).problem
     assert problem.code == code
     assert names in problem.what
     assert problem.instead
@@ -329,7 +329,7 @@ def lines_of(cls: str) -> range:
 
 def test_an_exception_is_located_at_the_expression() -> None:
     """The line and columns are those of the expression that raised, not of the function."""
-    at = fails(Raises()).problem.at
+    at = expect_error(Raises()).problem.at
     assert at is not None
     line = Path(__file__).read_text().splitlines()[at.line - 1]
     assert line[at.column - 1 : (at.end or 0) - 1] == "(1, 2)[s.n]"
@@ -339,7 +339,7 @@ def test_late_nondeterminism_is_found_by_sampling() -> None:
     """Calls are still repeated occasionally, so an action that misbehaves after thousands of calls is caught."""
     global late
     late = 0
-    assert fails(Late()).problem.code == "action/nondeterministic"
+    assert expect_error(Late()).problem.code == "action/nondeterministic"
 
 
 late = 0

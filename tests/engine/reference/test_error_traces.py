@@ -53,9 +53,9 @@ def notes(engine: Any = "python", **constants: int) -> tuple[str, ...]:
 @pytest.mark.parametrize("where", ["action_at", "property_at"])
 def test_the_steps_are_listed(engine: str, where: str) -> None:
     """Checked for an error in an action and for one in a property."""
-    state, way = notes(engine, **{where: 2})
+    state, steps = notes(engine, **{where: 2})
     assert state.endswith("in the state Height(n=2).")
-    assert way == "Steps to this state:\n1. up()\n2. up()"
+    assert steps == "Steps to this state:\n1. up()\n2. up()"
 
 
 def test_an_initial_state_needs_no_steps() -> None:
@@ -76,6 +76,6 @@ def test_a_timeout_during_compilation_is_reported(monkeypatch: pytest.MonkeyPatc
         raise OutOfBudget("the time budget of 6 s ran out")
 
     monkeypatch.setattr(native_search, "compiled", late)
-    found = run_check(Climbs(), CheckOptions(skips_trial=True))
-    assert found.not_native == native_search.NOT_READY
-    assert "while the spec was being compiled" in " ".join(render_brief(found).split())
+    result = run_check(Climbs(), CheckOptions(skips_trial=True))
+    assert result.not_native == native_search.NOT_READY
+    assert "while the spec was being compiled" in " ".join(render_brief(result).split())

@@ -77,7 +77,7 @@ class Doors(Model[Door]):
 STATES = [Door(0), Door(1), Door(2)]
 
 
-def told(*names: str, states: list[Door] = STATES) -> tuple[str, ...]:
+def vacuity_notes(*names: str, states: list[Door] = STATES) -> tuple[str, ...]:
     """The vacuity notes for the named properties."""
     return untested_properties(ReferenceSystem(declare(Doors())), names, states)
 
@@ -85,22 +85,22 @@ def told(*names: str, states: list[Door] = STATES) -> tuple[str, ...]:
 def test_a_conclusion_that_is_never_evaluated_is_named() -> None:
     """Covers each way of writing an implication."""
     for name in ("implied", "for_all", "chosen", "passed"):
-        assert told(name) == (
+        assert vacuity_notes(name) == (
             f"`s.open == 9` is not evaluated in any reachable state, so nothing tests `{name}`.",
         )
-    assert told("never_both") == (
+    assert vacuity_notes("never_both") == (
         "`s.open < 9` is not evaluated in any reachable state, so nothing tests `never_both`.",
     )
-    assert told("of_steps") == (
+    assert vacuity_notes("of_steps") == (
         "`after.open == 0` is not evaluated in any reachable step, so nothing tests `of_steps`.",
     )
 
 
 def test_a_property_that_is_tested_anywhere_is_not_named() -> None:
     """One state or one conjunct is enough. A property without an implication is never reported."""
-    assert told("tested", "tested_in_part", "plain", "tested_step") == ()
-    assert told("tested", states=STATES[:2]) != ()
+    assert vacuity_notes("tested", "tested_in_part", "plain", "tested_step") == ()
+    assert vacuity_notes("tested", states=STATES[:2]) != ()
 
 
 def test_only_selected_properties_are_inspected() -> None:
-    assert told() == ()
+    assert vacuity_notes() == ()

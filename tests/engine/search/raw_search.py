@@ -12,7 +12,7 @@ from checker.engine.search.options import CheckOptions, Engine, Order
 from checker.result.exploration import Exploration
 
 
-def found(
+def run_search(
     model: Any,
     engine: Engine = "python",
     *,
@@ -26,5 +26,7 @@ def found(
     """Run a search and return its exploration. `options` are fields of `CheckOptions`."""
     declaration = declare(model)
     selected = declaration.properties if properties else ()
-    asked = CheckOptions(search=order, engine=engine, budget=budget or Budget(), **options)
-    return explore(Task(declaration, selected, asked, meter or asked.start_meter(), deadlock)).exploration
+    check_options = CheckOptions(search=order, engine=engine, budget=budget or Budget(), **options)
+    return explore(
+        Task(declaration, selected, check_options, meter or check_options.start_meter(), deadlock)
+    ).exploration

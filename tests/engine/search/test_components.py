@@ -17,8 +17,8 @@ def test_components_are_those_of_networkx() -> None:
         nodes = random.randint(1, 9)
         arcs = [(random.randrange(nodes), random.randrange(nodes)) for _ in range(random.randint(0, 16))]
         known = networkx.strongly_connected_components(networkx.DiGraph(arcs))
-        found = list(strongly_connected_components(arcs))
-        assert sorted(map(sorted, found)) == sorted(map(sorted, known))
+        components = list(strongly_connected_components(arcs))
+        assert sorted(map(sorted, components)) == sorted(map(sorted, known))
 
 
 def test_bottom_components_and_shortest_paths_are_those_of_networkx() -> None:

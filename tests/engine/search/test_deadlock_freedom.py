@@ -11,7 +11,7 @@ from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.deadlocks import is_deadlock
 from checker.result.result import Evidence
-from tests.engine.search.raw_search import found
+from tests.engine.search.raw_search import run_search
 from tests.engine.search.waiting import Unanswered, UnansweredAndUnmarked, UnansweredBehindABoundary
 
 
@@ -22,7 +22,7 @@ def test_a_crash_beyond_the_budget_does_not_prevent_a_deadlock(
     order: Any, symmetry: bool, crashes: int
 ) -> None:
     """The clients are stuck once the crash budget is used up. The bound is still reported."""
-    seen = found(Unanswered(crashes=crashes), order=order, symmetry=symmetry)
+    seen = run_search(Unanswered(crashes=crashes), order=order, symmetry=symmetry)
     (violation,) = seen.violations
     last = violation.behaviour[-1].state
     assert violation.name == "deadlock_freedom"
@@ -33,22 +33,22 @@ def test_a_crash_beyond_the_budget_does_not_prevent_a_deadlock(
 
 def test_a_crash_within_the_budget_prevents_a_deadlock() -> None:
     """No state before the last crash is a deadlock."""
-    (violation,) = found(Unanswered(crashes=2), keep_going=True).violations
+    (violation,) = run_search(Unanswered(crashes=2), keep_going=True).violations
     assert violation.behaviour[-1].state.crashed == 2
 
 
 def test_any_other_action_beyond_the_bounds_prevents_a_deadlock() -> None:
     """The protocol could take it, as in TLA+."""
-    seen = found(UnansweredAndUnmarked())
+    seen = run_search(UnansweredAndUnmarked())
     assert (seen.violations, seen.complete) == ((), True)
 
 
-@pytest.mark.parametrize("most", [0, 1])
-def test_a_boundary_rules_a_fault_out_as_well(most: int) -> None:
+@pytest.mark.parametrize("limit", [0, 1])
+def test_a_boundary_rules_a_fault_out_as_well(limit: int) -> None:
     """A boundary is the other way to limit the number of faults."""
-    seen = found(UnansweredBehindABoundary(most=most))
+    seen = run_search(UnansweredBehindABoundary(most=limit))
     (violation,) = seen.violations
-    assert violation.depth == 1 + 2 + most
+    assert violation.depth == 1 + 2 + limit
     assert {bound.kind for bound in seen.bounds} == {"boundary"}
 
 

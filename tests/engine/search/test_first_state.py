@@ -19,23 +19,23 @@ ENGINES = [("python", True), ("python", False), ("native", True), ("native", Fal
 
 def reachable(declaration: Declaration, first: Any) -> set[Any]:
     """The states reachable from `first`, computed independently of the engines."""
-    system, found, waiting = ReferenceSystem(declaration), {first}, [first]
+    system, reached, waiting = ReferenceSystem(declaration), {first}, [first]
     while waiting:
         for _, _, state in system.successors(waiting.pop()):
-            if state not in found:
-                found.add(state)
+            if state not in reached:
+                reached.add(state)
                 waiting.append(state)
-    return found
+    return reached
 
 
 def some_states(declaration: Declaration) -> list[Any]:
     """Three states in which exactly one participant has prepared."""
     everything = reachable(declaration, next(ReferenceSystem(declaration).initial()))
-    alone = [s for s in everything if list(s.phase.values()).count(Phase.PREPARED) == 1]
-    return sorted(alone, key=repr)[:3]
+    one_prepared = [s for s in everything if list(s.phase.values()).count(Phase.PREPARED) == 1]
+    return sorted(one_prepared, key=repr)[:3]
 
 
-def seen(result: Result) -> int:
+def count_states(result: Result) -> int:
     assert result.states is not None
     return result.states.represented or result.states.distinct
 
@@ -47,7 +47,7 @@ def test_a_search_visits_exactly_the_states_reachable_from_the_start(engine: Any
     for first in some_states(declaration):
         expected = len(reachable(declaration, first))
         result = check(evolve(declaration, first=first), engine=engine, symmetry=symmetry)
-        assert seen(result) >= expected if symmetry else seen(result) == expected
+        assert count_states(result) >= expected if symmetry else count_states(result) == expected
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
@@ -64,7 +64,7 @@ def test_a_counterexample_starts_in_the_chosen_state(engine: Any) -> None:
 def test_the_start_state_does_not_leak_into_later_searches() -> None:
     """The searches share their compiled code."""
     declaration = declare(TwoPhaseCommit())
-    whole = seen(check(declaration, engine="native"))
+    whole = count_states(check(declaration, engine="native"))
     first = some_states(declaration)[0]
-    assert seen(check(evolve(declaration, first=first), engine="native", symmetry=False)) < whole
-    assert seen(check(declaration, engine="native")) == whole
+    assert count_states(check(evolve(declaration, first=first), engine="native", symmetry=False)) < whole
+    assert count_states(check(declaration, engine="native")) == whole

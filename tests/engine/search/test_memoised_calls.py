@@ -494,7 +494,7 @@ def test_a_full_memo_changes_no_count(monkeypatch):
 
 def test_the_reference_engine_keeps_every_guard(runs):
     assert not check(find("simple-paxos")(), engine="python", larger_bounds=False).warnings
-    assert {how for _, how in runs} == {"guarded"}
+    assert {mode for _, mode in runs} == {"guarded"}
 
 
 def test_a_thawed_state_is_freed_without_the_garbage_collector():

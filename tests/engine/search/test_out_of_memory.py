@@ -42,19 +42,19 @@ class Growing(Model[Held]):
 
 def test_a_search_reports_what_it_has_found() -> None:
     """The report does not suggest `--memory`, since that cannot raise the system's limit."""
-    found = check(Growing())
-    assert (found.stopped, found.exit_code) == (NO_MEMORY, 3)
-    assert found.states is not None
-    assert found.states.distinct == 21
-    assert not found["is_a_number"].holds
-    assert "--memory" not in render_brief(found)
+    result = check(Growing())
+    assert (result.stopped, result.exit_code) == (NO_MEMORY, 3)
+    assert result.states is not None
+    assert result.states.distinct == 21
+    assert not result["is_a_number"].holds
+    assert "--memory" not in render_brief(result)
 
 
 def test_a_simulation_stops_too() -> None:
     """The action that happened to be running is not blamed."""
-    found = simulate(Growing(), behaviours=3)
-    assert found.stopped == NO_MEMORY
-    assert found.exit_code == 3
+    result = simulate(Growing(), behaviours=3)
+    assert result.stopped == NO_MEMORY
+    assert result.exit_code == 3
 
 
 def test_a_native_search_without_memory_is_not_an_internal_error(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -64,8 +64,8 @@ def test_a_native_search_without_memory_is_not_an_internal_error(monkeypatch: py
         raise MemoryError
 
     monkeypatch.setattr("checker.checking.native_search.search_by_native_code", refused)
-    found = check(Growing(enough=900), engine="native")
-    assert (found.stopped, found.exit_code) == (NO_MEMORY, 3)
+    result = check(Growing(enough=900), engine="native")
+    assert (result.stopped, result.exit_code) == (NO_MEMORY, 3)
 
 
 def test_running_out_of_memory_without_any_result_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -158,22 +158,22 @@ for model in (TwoPhaseCommit(rms=3), TwoPhaseCommitUnilateralAbort(rms=3), TwoPh
 """
 
 
-def _under(hash_seed: str, **environment: str) -> str:
-    done = subprocess.run(
+def _run_with_seed(hash_seed: str, **environment: str) -> str:
+    result = subprocess.run(
         [sys.executable, "-c", HASH_SEED_PROBE],
         env={**os.environ, "PYTHONHASHSEED": hash_seed, **environment},
         capture_output=True,
         text=True,
         check=True,
     )
-    return done.stdout
+    return result.stdout
 
 
 def test_results_do_not_depend_on_the_hash_seed() -> None:
     """Counts, explanations and traces are identical in every process."""
-    first = _under("1")
+    first = _run_with_seed("1")
     assert "rm_chooses_to_abort" in first
-    assert [_under("2"), _under("3")] == [first, first]
+    assert [_run_with_seed("2"), _run_with_seed("3")] == [first, first]
 
 
 @pytest.mark.parametrize("order", ["bfs", "dfs"])

@@ -50,7 +50,7 @@ class TextFirst(Text):
         return Number("zero")  # type: ignore[arg-type]
 
 
-def shown(result: Result) -> Any:
+def summarise(result: Result) -> Any:
     """The parts of a result that do not depend on timing."""
     return (
         result.states,
@@ -64,7 +64,7 @@ def test_the_same_seed_gives_the_same_behaviours() -> None:
     """A different seed gives different behaviours."""
     model = TwoPhaseCommitUnilateralAbort(rms=3)
     first, second, other = (simulate(model, seed=seed, behaviours=500) for seed in (7, 7, 8))
-    assert shown(first) == shown(second)
+    assert summarise(first) == summarise(second)
     assert first.states != other.states
 
 

@@ -10,7 +10,7 @@ from checker.engine.search.stuttering import hidden_deadlocks
 from checker.result.exploration import Stuttering
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.engine.search.models import Graph
-from tests.engine.search.raw_search import found
+from tests.engine.search.raw_search import run_search
 from tests.engine.search.waiting import Polling, PollingAndLeaving, PollingWhileItLasts
 
 
@@ -18,7 +18,7 @@ from tests.engine.search.waiting import Polling, PollingAndLeaving, PollingWhile
 @pytest.mark.parametrize("symmetry", [True, False], ids=["symmetry", "whole"])
 def test_a_state_that_only_polls_is_reported_but_is_no_deadlock(order: Any, symmetry: bool) -> None:
     """A crash beyond the fault budget does not count as leaving the state."""
-    seen = found(Polling(crashes=1), order=order, symmetry=symmetry)
+    seen = run_search(Polling(crashes=1), order=order, symmetry=symmetry)
     assert seen.violations == ()
     assert seen.stuttering is not None
     assert (seen.stuttering.states, seen.stuttering.actions) == (1, ("polls",))
@@ -28,35 +28,35 @@ def test_a_state_that_only_polls_is_reported_but_is_no_deadlock(order: Any, symm
 
 def test_a_cycle_between_two_states_is_not_stuttering() -> None:
     everywhere = frozenset(range(16))
-    assert found(Graph(edges=((0, 1), (1, 0)), ends=frozenset())).stuttering is None
-    there = found(Graph(edges=((0, 1), (1, 1), (1, 1)), ends=frozenset())).stuttering
-    assert there == Stuttering(1, ("walk",), 2, ("walk(to=1)",))
-    assert found(Graph(edges=((0, 1), (1, 1)), ends=everywhere)).stuttering is None
+    assert run_search(Graph(edges=((0, 1), (1, 0)), ends=frozenset())).stuttering is None
+    exploration = run_search(Graph(edges=((0, 1), (1, 1), (1, 1)), ends=frozenset())).stuttering
+    assert exploration == Stuttering(1, ("walk",), 2, ("walk(to=1)",))
+    assert run_search(Graph(edges=((0, 1), (1, 1)), ends=everywhere)).stuttering is None
 
 
 def test_a_final_state_may_stutter() -> None:
-    assert found(PollingAndLeaving()).stuttering is None
+    assert run_search(PollingAndLeaving()).stuttering is None
 
 
 def test_a_state_with_a_step_beyond_the_bounds_is_not_reported() -> None:
     """The bound is reported instead."""
-    assert found(PollingWhileItLasts()).stuttering is None
+    assert run_search(PollingWhileItLasts()).stuttering is None
     walled = Graph(edges=((0, 0), (0, 1)), walls=frozenset({1}), ends=frozenset())
-    assert found(walled).stuttering is None
+    assert run_search(walled).stuttering is None
 
 
 def test_a_protocol_with_temporal_properties_may_end_by_stuttering() -> None:
     """Two-phase commit has no final states. Its temporal property specifies the progress that it must make."""
-    seen = found(TwoPhaseCommit(rms=2))
+    seen = run_search(TwoPhaseCommit(rms=2))
     assert (seen.complete, seen.violations, seen.stuttering) == (True, (), None)
 
 
 def test_nothing_is_reported_if_deadlock_checking_is_off() -> None:
-    assert found(Polling(), deadlock=False).stuttering is None
+    assert run_search(Polling(), deadlock=False).stuttering is None
 
 
 def test_a_stuttering_state_does_not_hide_a_deadlock() -> None:
-    seen = found(Graph(edges=((0, 1), (0, 2), (2, 2)), ends=frozenset()), keep_going=True)
+    seen = run_search(Graph(edges=((0, 1), (0, 2), (2, 2)), ends=frozenset()), keep_going=True)
     assert [violation.behaviour[-1].state.vertex for violation in seen.violations] == [1]
     assert seen.stuttering == Stuttering(1, ("walk",), 2, ("walk(to=2)",))
 
@@ -83,9 +83,9 @@ def test_a_stuttering_state_does_not_hide_a_deadlock() -> None:
 )
 def test_the_message_gives_the_path_and_both_fixes(stuttering: Stuttering, begins: str, reached: str) -> None:
     """It gives the count, the actions and the path, and suggests `return None` or `@final`."""
-    (told,) = hidden_deadlocks(stuttering, "`{}`".format)
-    assert told.startswith(begins)
-    assert reached in told
-    assert "return None" in told
-    assert "@final" in told
+    (warning,) = hidden_deadlocks(stuttering, "`{}`".format)
+    assert warning.startswith(begins)
+    assert reached in warning
+    assert "return None" in warning
+    assert "@final" in warning
     assert hidden_deadlocks(None, str) == ()

@@ -17,7 +17,7 @@ from tests.engine.search.models import At, Clock, Graph, Hand, LinearEquation, N
 DIAMOND = Graph(edges=((0, 1), (0, 2), (1, 3), (2, 3), (3, 4), (4, 0)))
 
 
-def visited(model: Model[Any], order: Order) -> list[Any]:
+def list_visited(model: Model[Any], order: Order) -> list[Any]:
     """The states of a model in the order in which the search stores them."""
     declaration = declare(model)
     system = ReferenceSystem(declaration)
@@ -29,7 +29,7 @@ def visited(model: Model[Any], order: Order) -> list[Any]:
 def test_the_clock_starts_anywhere_and_runs_for_ever() -> None:
     """Each hour is an initial state, so no tick finds a new state."""
     result = check(Clock(hours=3))
-    assert visited(Clock(hours=3), "bfs") == [Hand(0), Hand(1), Hand(2)]
+    assert list_visited(Clock(hours=3), "bfs") == [Hand(0), Hand(1), Hand(2)]
     assert result.states == Counts(distinct=3, generated=6, depth=1)
     assert result.actions == (ActionResult("tick", taken=3, added=0),)
     assert result.verdict.evidence is Evidence.EXHAUSTIVE
@@ -40,7 +40,7 @@ def test_the_clock_starts_anywhere_and_runs_for_ever() -> None:
 def test_breadth_first_visits_a_graph_level_by_level() -> None:
     """Successors are stored in the order of the edges, one level after another."""
     result = check(DIAMOND)
-    assert visited(DIAMOND, "bfs") == [At(0), At(1), At(2), At(3), At(4)]
+    assert list_visited(DIAMOND, "bfs") == [At(0), At(1), At(2), At(3), At(4)]
     assert result.states == Counts(distinct=5, generated=7, depth=4)
     assert result.actions == (ActionResult("walk", taken=6, added=4),)
 
@@ -48,10 +48,10 @@ def test_breadth_first_visits_a_graph_level_by_level() -> None:
 def test_depth_first_visits_a_graph_from_the_last_successor() -> None:
     """The state that was found last is expanded first."""
     result = check(DIAMOND, search="dfs")
-    assert visited(DIAMOND, "dfs") == [At(0), At(1), At(2), At(3), At(4)]
+    assert list_visited(DIAMOND, "dfs") == [At(0), At(1), At(2), At(3), At(4)]
     long = Graph(edges=((0, 1), (0, 2), (2, 3), (3, 4), (4, 5), (1, 6)))
-    assert visited(long, "bfs") == [At(0), At(1), At(2), At(6), At(3), At(4), At(5)]
-    assert visited(long, "dfs") == [At(0), At(1), At(2), At(3), At(4), At(5), At(6)]
+    assert list_visited(long, "bfs") == [At(0), At(1), At(2), At(6), At(3), At(4), At(5)]
+    assert list_visited(long, "dfs") == [At(0), At(1), At(2), At(3), At(4), At(5), At(6)]
     assert result.states == Counts(distinct=5, generated=7, depth=4)
 
 
@@ -66,7 +66,7 @@ def test_repeated_initial_states_are_generated_and_stored_once() -> None:
     """Three initial states, two of them equal, count as three generated and two distinct."""
     result = check(Graph(edges=((0, 1),), starts=(1, 0, 1)))
     assert result.states == Counts(distinct=2, generated=4, depth=1)
-    assert visited(Graph(starts=(1, 0, 1)), "bfs") == [At(1), At(0)]
+    assert list_visited(Graph(starts=(1, 0, 1)), "bfs") == [At(1), At(0)]
 
 
 def test_the_equation_is_solved_by_the_shortest_path() -> None:
@@ -96,11 +96,11 @@ def test_the_equation_without_a_solution_is_searched_to_the_end() -> None:
 
 def test_visit_order_of_the_equation() -> None:
     """Breadth-first search visits whole diagonals. Depth-first search follows the last action as far as it can."""
-    breadth = visited(LinearEquation(a=2, b=10, c=14), "bfs")
+    breadth = list_visited(LinearEquation(a=2, b=10, c=14), "bfs")
     assert [(s.x, s.y) for s in breadth] == [
         (0, 0), (1, 0), (0, 1), (2, 0), (1, 1), (0, 2), (3, 0), (2, 1), (1, 2), (0, 3),
     ]  # fmt: skip
-    depth = visited(LinearEquation(a=1, b=1, c=4), "dfs")
+    depth = list_visited(LinearEquation(a=1, b=1, c=4), "dfs")
     assert [(s.x, s.y) for s in depth] == [
         (0, 0), (1, 0), (0, 1), (1, 1), (0, 2), (1, 2), (0, 3), (1, 3),
     ]  # fmt: skip

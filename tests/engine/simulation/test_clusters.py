@@ -155,7 +155,7 @@ def test_a_constant_that_a_node_stores_is_no_bound():
 
 def test_a_goal_that_cannot_be_simulated_is_a_warning_and_is_undecided_if_selected():
     assert WarningCode.GOAL_NOT_CHECKED in [
-        each.code for each in check(unusual_clusters.OwnDelivery(), larger_bounds=True).warnings
+        warning.code for warning in check(unusual_clusters.OwnDelivery(), larger_bounds=True).warnings
     ]
     assert check(unusual_clusters.OwnDelivery(), properties=["serves"]).exit_code == 3
 

@@ -86,7 +86,7 @@ class RaftCountsOldReplyQuietly(raft.ReferenceRaft, System[CountsOldReplyQuietly
 )
 def test_a_deep_mistake_is_found_and_replayed(cls):
     results = (simulate(cls(), seed=seed)[1] for seed in (0, 1))
-    result = next(each for each in results if each is not None)
+    result = next(outcome for outcome in results if outcome is not None)
     assert result.engine == "python"
     assert len(result.violated[0].trace.steps) < 90
 
@@ -139,8 +139,8 @@ class Tally(System[Tallier]):
 
 @pytest.mark.parametrize("resends", [True, False])
 def test_a_retransmission_replaces_a_duplicate_if_the_protocol_has_one(resends):
-    declarations = (declare_written(Tally(resends=resends, duplicating=each)) for each in (True, False))
-    duplicating, real = (SimulatedModel(each, each.properties) for each in declarations)
+    declarations = (declare_written(Tally(resends=resends, duplicating=flag)) for flag in (True, False))
+    duplicating, real = (SimulatedModel(declaration, declaration.properties) for declaration in declarations)
     start = duplicating.start(Random(0))
     sender, to = start[0].world.nodes
     copy = Taken(COPY, (Packet(sender, to, Ping()),), None)
@@ -258,7 +258,7 @@ def suspicions(monkeypatch):
     """Simulate only in place, and collect the suspected violations that are passed on for replay."""
     handed, repeat = [], runs.repeat
     monkeypatch.setattr(runs.Runs, "_take_whole", lambda self, *_, **__: setattr(self, "_whole_steps", 10**9))
-    monkeypatch.setattr(runs, "repeat", lambda *given: handed.append(given) or repeat(*given))
+    monkeypatch.setattr(runs, "repeat", lambda *args: handed.append(args) or repeat(*args))
     return handed
 
 

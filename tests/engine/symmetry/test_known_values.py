@@ -135,25 +135,25 @@ ASYMMETRIC = [
 ]
 
 
-def declared(body: str, folder: Path) -> Declaration:
+def declare_spec(body: str, folder: Path) -> Declaration:
     return declare(load(SPEC + indent(body, " " * 8), folder).Spec())
 
 
 @pytest.mark.parametrize("body", SYMMETRIC)
 def test_scalars_and_lists_keep_symmetry(body: str, tmp_path: Path) -> None:
-    declaration = declared(body, tmp_path)
+    declaration = declare_spec(body, tmp_path)
     assert find_named_sorts(declaration, []) == {}
     assert order_dependent_choices(declaration) == ()
 
 
 @pytest.mark.parametrize("body", ASYMMETRIC)
 def test_identities_and_sets_lose_symmetry(body: str, tmp_path: Path) -> None:
-    assert find_named_sorts(declared(body, tmp_path), [])
+    assert find_named_sorts(declare_spec(body, tmp_path), [])
 
 
 def test_an_identity_that_reaches_an_inferred_type_late_loses_symmetry(tmp_path: Path) -> None:
     body = 'x = 0\nfor i in range(12):\n    await step()\n    s.text = f"{x}"\n    x = me if i > 9 else 0'
-    assert check(declared(body, tmp_path), engine="python").states.represented is None
+    assert check(declare_spec(body, tmp_path), engine="python").states.represented is None
 
 
 FROZEN = """

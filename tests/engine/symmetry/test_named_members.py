@@ -286,8 +286,8 @@ def model(tmp_path: Path) -> Callable[..., Model[Any]]:
         module = importlib.util.module_from_spec(spec)
         sys.modules[path.stem] = module
         spec.loader.exec_module(module)
-        found: Model[Any] = getattr(module, name)()
-        return found
+        instance: Model[Any] = getattr(module, name)()
+        return instance
 
     return made
 
@@ -312,9 +312,9 @@ def test_a_property_that_names_a_member_is_checked_without_symmetry(
     model: Callable[..., Model[Any]], first: str
 ) -> None:
     """However the property obtains the first client, it is violated, and a note names it."""
-    named = model(ALWAYS.format(first=first))
-    assert "`asked`" in assert_told_apart(named)
-    assert not check(named, engine="python").holds
+    spec = model(ALWAYS.format(first=first))
+    assert "`asked`" in assert_told_apart(spec)
+    assert not check(spec, engine="python").holds
 
 
 @pytest.mark.parametrize("claim", BY_PLACE.values(), ids=BY_PLACE.keys())
@@ -327,16 +327,16 @@ def test_positions_in_unordered_collections_distinguish_members(
     )
 
 
-@pytest.mark.parametrize("place", ELSEWHERE)
-def test_every_part_of_a_model_is_inspected(model: Callable[..., Model[Any]], place: str) -> None:
+@pytest.mark.parametrize("location", ELSEWHERE)
+def test_every_part_of_a_model_is_inspected(model: Callable[..., Model[Any]], location: str) -> None:
     """Boundaries, domains, formulas and refinements can name members too."""
-    assert_told_apart(model(ELSEWHERE[place], "Mapped" if place == "refinement" else "Climb"))
+    assert_told_apart(model(ELSEWHERE[location], "Mapped" if location == "refinement" else "Climb"))
 
 
-@pytest.mark.parametrize("asked", HARMLESS.values(), ids=HARMLESS.keys())
-def test_code_that_names_no_member_keeps_the_symmetry(model: Callable[..., Model[Any]], asked: str) -> None:
+@pytest.mark.parametrize("claim", HARMLESS.values(), ids=HARMLESS.keys())
+def test_code_that_names_no_member_keeps_the_symmetry(model: Callable[..., Model[Any]], claim: str) -> None:
     """Testing for a class, or taking the first item of a sequence, does not distinguish members."""
-    body = f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {asked}\n"
+    body = f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {claim}\n"
     result = check(model(body), engine="python", properties=["asked"])
     assert result.symmetry is not None
     assert result.holds
@@ -355,8 +355,8 @@ def test_evolve_keeps_the_symmetry_when_attrs_installs_it_as_a_method(
 
 
 def test_an_unselected_property_does_not_disable_symmetry(model: Callable[..., Model[Any]]) -> None:
-    named = model(ALWAYS.format(first="Client(1)"))
-    assert check(named, engine="python", properties=["deadlock_freedom"]).symmetry is not None
+    spec = model(ALWAYS.format(first="Client(1)"))
+    assert check(spec, engine="python", properties=["deadlock_freedom"]).symmetry is not None
 
 
 def test_the_note_names_the_property_the_member_and_the_location(model: Callable[..., Model[Any]]) -> None:
@@ -385,8 +385,8 @@ def test_a_dict_subclass_may_have_an_attribute_called_values(model: Callable[...
     """Its items are still inspected."""
     claim = "len(s.log) <= SETTINGS['limit']"
     assert named_in_property(model(SETTINGS.format(claim=claim, favourite=None))) == {}
-    (how,) = named_in_property(model(SETTINGS.format(claim=claim, favourite="FIRST"))).values()
-    assert how == "names `Client(1)`"
+    (reason,) = named_in_property(model(SETTINGS.format(claim=claim, favourite="FIRST"))).values()
+    assert reason == "names `Client(1)`"
 
 
 HIDDEN = {
@@ -420,9 +420,9 @@ HIDDEN = {
 """For each way to hide a member: the claim, the code after the model, and the expected reason."""
 
 
-@pytest.mark.parametrize("way", HIDDEN)
-def test_hidden_code_rules_out_symmetry(model: Callable[..., Model[Any]], way: str) -> None:
-    claim, code, reason = HIDDEN[way]
+@pytest.mark.parametrize("variant", HIDDEN)
+def test_hidden_code_rules_out_symmetry(model: Callable[..., Model[Any]], variant: str) -> None:
+    claim, code, reason = HIDDEN[variant]
     body = f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {claim}\n\n{code}\n"
     assert reason in named_in_property(model(body)).values()
 
@@ -432,13 +432,13 @@ def named_in_property(model: Model[Any]) -> dict[type[Any], str]:
     declaration = declare(model)
     naming = MemberUseFinder.of(declaration)
     naming.inspect(next(prop.function for prop in declaration.properties if prop.name == "asked"), "`asked`")
-    return {sort: named.how for sort, named in naming.uses.items()}
+    return {sort: uses.how for sort, uses in naming.uses.items()}
 
 
 SOMEBODY = ("c", "c", "c", *WAYS)
 
 
-def generated(random: Random) -> str:
+def generate_invariant(random: Random) -> str:
     """A random invariant over all clients, which may name some of them."""
 
     def part() -> str:
@@ -452,8 +452,8 @@ def generated(random: Random) -> str:
 def test_symmetry_does_not_change_the_verdict_of_a_random_invariant(
     model: Callable[..., Model[Any]], seed: int
 ) -> None:
-    claim = generated(Random(seed))
-    made = model(f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {claim}\n")
-    found = [check(made, engine="python", properties=["asked"], symmetry=on) for on in (True, False)]
-    assert found[0].verdict == found[1].verdict
-    assert (found[0].symmetry is None) == any(way in claim for way in WAYS)
+    claim = generate_invariant(Random(seed))
+    spec = model(f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {claim}\n")
+    results = [check(spec, engine="python", properties=["asked"], symmetry=on) for on in (True, False)]
+    assert results[0].verdict == results[1].verdict
+    assert (results[0].symmetry is None) == any(variant in claim for variant in WAYS)

@@ -81,17 +81,17 @@ def box(content: FiniteType) -> RecordType:
 
 def renamed(value: Any, images: dict[Any, Any]) -> Any:
     """Permute the sort members in a value, guided by the value alone and not by its declared type."""
-    kind = type(value)
+    cls = type(value)
     if isinstance(value, Sort):
         return images.get(value, value)
-    if kind is tuple or kind is frozenset:
-        return kind(renamed(item, images) for item in value)
-    if kind is Map:
+    if cls is tuple or cls is frozenset:
+        return cls(renamed(item, images) for item in value)
+    if cls is Map:
         return Map([(renamed(k, images), renamed(v, images)) for k, v in value.items()])
-    if kind is Bag:
+    if cls is Bag:
         return Bag(renamed(item, images) for item in value.elements())
-    if attrs.has(kind):
-        return kind(*[renamed(getattr(value, field.name), images) for field in attrs.fields(kind)])
+    if attrs.has(cls):
+        return cls(*[renamed(getattr(value, field.name), images) for field in attrs.fields(cls)])
     return value
 
 
@@ -187,18 +187,18 @@ def test_signatures_are_equivariant(case: tuple[RecordType, Any, Any], images: d
 
 def test_a_cached_signature_belongs_to_one_colouring() -> None:
     """A record that was signed under other colours gets the signature that a new signer computes."""
-    kind = RecordType(Two, (("left", NODES), ("right", NODES)))
+    cls = RecordType(Two, (("left", NODES), ("right", NODES)))
     indices = {member: index for index, member in enumerate(GROUP.members)}
     value, refined = Two(Node(1), Node(2)), tuple(indices.values())
-    sign = make_signer(kind, GROUP.sorts, indices)
+    sign = make_signer(cls, GROUP.sorts, indices)
     coarse = sign(value, GROUP.starts)
-    assert coarse != sign(value, refined) == make_signer(kind, GROUP.sorts, indices)(value, refined)
+    assert coarse != sign(value, refined) == make_signer(cls, GROUP.sorts, indices)(value, refined)
 
 
 def test_a_value_without_identities_is_not_copied() -> None:
-    kind = RecordType(Two, (("left", SetType(IntType(0, 9))), ("right", SetType(NODES))))
+    cls = RecordType(Two, (("left", SetType(IntType(0, 9))), ("right", SetType(NODES))))
     numbers = frozenset({1, 2})
-    orbits = Orbits(GROUP, kind)
+    orbits = Orbits(GROUP, cls)
     state = Two(numbers, frozenset({Node(1)}))
     moved = orbits.moved(state, GROUP.transposition(0, 1))
     assert moved == Two(numbers, frozenset({Node(2)}))
@@ -223,10 +223,10 @@ JOINT = [
 ]
 
 
-@pytest.mark.parametrize(("kind", "joint"), JOINT)
-def test_is_joint_detects_types_that_relate_several_members(kind: FiniteType, joint: bool) -> None:
+@pytest.mark.parametrize(("cls", "joint"), JOINT)
+def test_is_joint_detects_types_that_relate_several_members(cls: FiniteType, joint: bool) -> None:
     """A set of pairs puts two sort members into one element, and a set of sort members does not."""
-    assert is_joint(kind, GROUP.sorts) == joint
+    assert is_joint(cls, GROUP.sorts) == joint
 
 
 def test_occurrences_counts_zero_one_or_many() -> None:
@@ -253,14 +253,14 @@ def graph(size: int, edges: Any) -> tuple[Orbits, Box]:
     return orbits, Box(frozenset(frozenset({Node(a + 1), Node(b + 1)}) for a, b in edges))
 
 
-def shuffled(orbits: Orbits, state: Any, seed: int) -> Any:
+def permute_randomly(orbits: Orbits, state: Any, seed: int) -> Any:
     """A renaming of a state, chosen at random."""
     return orbits.moved(state, orbits.group.random(Random(seed)))
 
 
 def cycle(start: int, length: int) -> list[tuple[int, int]]:
     """The edges of a cycle."""
-    return [(start + place, start + (place + 1) % length) for place in range(length)]
+    return [(start + index, start + (index + 1) % length) for index in range(length)]
 
 
 HEXAGON = cycle(0, 6)
@@ -302,33 +302,33 @@ def test_a_graph_has_one_canonical_form_and_the_known_number_of_automorphisms(
 ) -> None:
     """Colour refinement alone cannot distinguish or order the nodes of these graphs."""
     orbits, state = graph(size, edges)
-    found = orbits.orbit(state)
-    assert factorial(size) // found.size == symmetries
+    orbit = orbits.orbit(state)
+    assert factorial(size) // orbit.size == symmetries
     for seed in range(8):
-        again = orbits.orbit(shuffled(orbits, state, seed))
-        assert (again.form, again.size) == (found.form, found.size)
+        again = orbits.orbit(permute_randomly(orbits, state, seed))
+        assert (again.form, again.size) == (orbit.form, orbit.size)
 
 
-@pytest.mark.parametrize(("size", "one", "other"), [(6, HEXAGON, TRIANGLES), (16, rook(), shrikhande())])
-def test_graphs_that_look_alike_have_different_forms(size: int, one: Any, other: Any) -> None:
+@pytest.mark.parametrize(("size", "first", "other"), [(6, HEXAGON, TRIANGLES), (16, rook(), shrikhande())])
+def test_graphs_that_look_alike_have_different_forms(size: int, first: Any, other: Any) -> None:
     """The graphs are not isomorphic, but colour refinement cannot distinguish them."""
-    orbits, state = graph(size, one)
+    orbits, state = graph(size, first)
     assert orbits.orbit(state).form != orbits.orbit(graph(size, other)[1]).form
 
 
 def matching(size: int) -> tuple[Orbits, Box]:
     """A perfect matching between nodes and items."""
     sorts = (SortType(Node, size), SortType(Item, size))
-    kind = MapType(sorts[0], sorts[1])
-    return Orbits(Group(sorts), box(kind)), Box(Map({Node(i): Item(i) for i in range(1, size + 1)}))
+    cls = MapType(sorts[0], sorts[1])
+    return Orbits(Group(sorts), box(cls)), Box(Map({Node(i): Item(i) for i in range(1, size + 1)}))
 
 
 def test_a_matching_is_canonicalised_without_trying_every_permutation() -> None:
     """No two members are twins, and trying all permutations would be infeasible."""
     orbits, state = matching(12)
-    found = orbits.orbit(state)
-    assert found.size == factorial(12)
-    assert orbits.orbit(shuffled(orbits, state, 1)).form == found.form
+    orbit = orbits.orbit(state)
+    assert orbit.size == factorial(12)
+    assert orbits.orbit(permute_randomly(orbits, state, 1)).form == orbit.form
 
 
 def test_a_directed_ring_has_rotations_but_no_reflections() -> None:
@@ -336,7 +336,7 @@ def test_a_directed_ring_has_rotations_but_no_reflections() -> None:
     orbits = Orbits(Group((sort,)), box(MapType(sort, sort)))
     ring = Box(Map({Node(i + 1): Node((i + 1) % 9 + 1) for i in range(9)}))
     assert orbits.orbit(ring).size == factorial(9) // 9
-    assert orbits.orbit(shuffled(orbits, ring, 3)).form == orbits.orbit(ring).form
+    assert orbits.orbit(permute_randomly(orbits, ring, 3)).form == orbits.orbit(ring).form
 
 
 def test_results_are_exact_without_colour_refinement(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -345,9 +345,9 @@ def test_results_are_exact_without_colour_refinement(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(Orbits, "signatures", lambda self, state, colours: [()] * len(colours))
     monkeypatch.setattr(Orbits, "repeats", True)
     for (orbits, state), size in zip(_small(), expected, strict=True):
-        found = orbits.orbit(state)
-        assert found.size == size
-        assert orbits.orbit(shuffled(orbits, state, 5)).form == found.form
+        orbit = orbits.orbit(state)
+        assert orbit.size == size
+        assert orbits.orbit(permute_randomly(orbits, state, 5)).form == orbit.form
 
 
 def _small() -> list[tuple[Orbits, Box]]:
@@ -384,6 +384,6 @@ def test_generators_and_transpositions_generate_the_whole_group() -> None:
 def _closure(some: Callable[[], Iterator[tuple[int, ...]]]) -> set[tuple[int, ...]]:
     known, fresh = {GROUP.identity}, {GROUP.identity}
     while fresh:
-        fresh = {compose(one, other) for one in some() for other in fresh} - known
+        fresh = {compose(state, other) for state in some() for other in fresh} - known
         known |= fresh
     return known

@@ -42,18 +42,18 @@ def assert_is_a_behaviour(model: Model[Any], trace: Trace) -> None:
     assert trace.steps[0].state in list(system.initial())
     for before, after in pairwise(trace.steps):
         arguments = tuple(value for _, value in after.arguments)
-        made = [(system.action_names[i], a, s) for i, a, s in system.successors(before.state)]
-        assert (after.action, arguments, after.state) in made
+        successors = [(system.action_names[i], a, s) for i, a, s in system.successors(before.state)]
+        assert (after.action, arguments, after.state) in successors
 
 
-def asked_of(model: Model[Any], name: str) -> Predicate:
+def get_predicate(model: Model[Any], name: str) -> Predicate:
     """The CPython predicate for a property, or the step predicate for a refinement."""
     declaration = declare(model)
-    for one in declaration.refinements:
-        if one.name == name:
-            return Mapping(declaration, one, abstract_of(declaration, one)).predicate
-    (found,) = ReferenceSystem(declaration).predicates([name])
-    return found
+    for refinement in declaration.refinements:
+        if refinement.name == name:
+            return Mapping(declaration, refinement, abstract_of(declaration, refinement)).predicate
+    (predicate,) = ReferenceSystem(declaration).predicates([name])
+    return predicate
 
 
 def assert_traces_show(model: Model[Any], result: Result) -> None:
@@ -68,9 +68,9 @@ def assert_traces_show(model: Model[Any], result: Result) -> None:
             assert list(system.successors(states[-1])) == []
             assert not system.final(states[-1])
         else:
-            asked = asked_of(model, prop.name)
+            predicate = get_predicate(model, prop.name)
             given_states = states[-2:] if prop.kind in ("step", "refinement") else states[-1:]
-            assert asked.holds(*given_states) == (prop.kind == "sometimes")
+            assert predicate.holds(*given_states) == (prop.kind == "sometimes")
 
 
 def lengths(result: Result) -> list[int]:
@@ -118,10 +118,10 @@ VIOLATED = [
 @pytest.mark.parametrize("model", VIOLATED)
 def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
     """Every step is a step of the spec, and a search without symmetry finds no shorter trace."""
-    found, expected = check(model), check(model, symmetry=False)
-    assert [p.name for p in found.violated] == [p.name for p in expected.violated] != []
-    assert_traces_show(model, found)
-    assert [len(p.trace.steps) for p in found.violated if p.trace] == [
+    result, expected = check(model), check(model, symmetry=False)
+    assert [p.name for p in result.violated] == [p.name for p in expected.violated] != []
+    assert_traces_show(model, result)
+    assert [len(p.trace.steps) for p in result.violated if p.trace] == [
         len(p.trace.steps) for p in expected.violated if p.trace
     ]
 
@@ -141,9 +141,9 @@ def test_the_state_budget_counts_orbits() -> None:
 
 
 def test_a_depth_budget_covers_the_same_states_with_and_without_symmetry() -> None:
-    for most in range(1, 8):
-        orbits = check(TwoPhaseCommit(rms=4), max_depth=most)
-        states = check(TwoPhaseCommit(rms=4), max_depth=most, symmetry=False)
+    for limit in range(1, 8):
+        orbits = check(TwoPhaseCommit(rms=4), max_depth=limit)
+        states = check(TwoPhaseCommit(rms=4), max_depth=limit, symmetry=False)
         assert orbits.states.represented == states.states.distinct
 
 

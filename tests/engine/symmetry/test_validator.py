@@ -35,7 +35,7 @@ class World:
 
 
 @pytest.fixture(autouse=True)
-def nothing_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def no_static_analysis(monkeypatch: pytest.MonkeyPatch) -> None:
     """Disable the static analysis that normally catches named members first, so that the validator is tested."""
     monkeypatch.setattr(reduction, "find_named_sorts", lambda *_: {})
 
@@ -57,7 +57,7 @@ def breaches(monkeypatch):
     """The errors that end a search with symmetry. Only a search on disk or with Ray passes them on."""
     errors, original = [], validation.SymmetryValidator._error
     monkeypatch.setattr(
-        validation.SymmetryValidator, "_error", lambda *given: errors.append(original(*given)) or errors[-1]
+        validation.SymmetryValidator, "_error", lambda *args: errors.append(original(*args)) or errors[-1]
     )
     return errors
 
@@ -65,7 +65,9 @@ def breaches(monkeypatch):
 @pytest.mark.parametrize(("flaw", "culprit"), FLAWS)
 def test_an_asymmetry_names_the_function_that_causes_it(flaw: Flaw, culprit: str, breaches) -> None:
     """The error points at the function's definition and shows a swap of two peers."""
-    result, unreduced = (check(Waiting(flaw=flaw), keep_going=True, symmetry=each) for each in (True, False))
+    result, unreduced = (
+        check(Waiting(flaw=flaw), keep_going=True, symmetry=enabled) for enabled in (True, False)
+    )
     assert (result.symmetry, result.states, result.verdict) == (None, unreduced.states, unreduced.verdict)
     assert any(note.code is NoteCode.NO_SYMMETRY and f"`{culprit}`" in note for note in result.notes)
     problem = breaches[0].problem

@@ -173,7 +173,9 @@ class BoundedNetwork:
     def send(self, packets, sent):
         connections, results = [*map(connection, sent)], {}
         losable = [
-            i for i, each in enumerate(connections) if not self._is_tcp or connections.index(each) == i
+            i
+            for i, connection in enumerate(connections)
+            if not self._is_tcp or connections.index(connection) == i
         ]
         for lost in (some for count in range(len(losable) + 1) for some in combinations(losable, count)):
             broken = {connections[i] for i in lost if self._is_tcp}

@@ -36,6 +36,6 @@ def test_searches_have_no_undefined_behaviour(tmp_path):
         "QUORATE_CACHE": str(tmp_path),
     }
     command = [sys.executable, "-m", "pytest", "-qsx", "-m", "", Path(__file__).with_name("test_searches.py")]
-    done = subprocess.run(command, env=os.environ | variables, capture_output=True, text=True, timeout=600)
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = subprocess.run(command, env=os.environ | variables, capture_output=True, text=True, timeout=600)
+    assert result.returncode == 0, result.stdout + result.stderr
     assert any(b"__ubsan" in library.read_bytes() for library in tmp_path.rglob("tables-*.so"))

@@ -80,7 +80,7 @@ def test_bounded_search_matches_brute_force(seed, transport):
         assert len(candidates[index].steps) == oracle.distances[index, before, after]
 
 
-@pytest.mark.parametrize("transport", [Transport.FIFO, Transport.UNORDERED], ids=lambda each: each.name)
+@pytest.mark.parametrize("transport", [Transport.FIFO, Transport.UNORDERED], ids=lambda item: item.name)
 @pytest.mark.parametrize("seed", range(6))
 def test_duplicating_search_matches_brute_force(seed, transport):
     system, network, recorder = build_random(seed), Network(transport, 2, is_duplicating=True), Recorder()

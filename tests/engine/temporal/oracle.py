@@ -78,7 +78,7 @@ class Graph:
 
     def takes(self, steps: Taken[Any], taken: Step) -> bool:
         """True if a step matches the given steps. A step is a pair of states, so any action that makes it counts."""
-        return any(matches(steps, way) for way in self.steps[taken.before] if way.after == taken.after)
+        return any(matches(steps, step) for step in self.steps[taken.before] if step.after == taken.after)
 
 
 def graph_of(declaration: Declaration) -> Graph:
@@ -92,14 +92,14 @@ def graph_of(declaration: Declaration) -> Graph:
         state = waiting.pop(0)
         if state in steps:
             continue
-        found = []
+        result = []
         for action, arguments, after in system.successors(state):
             if after != state:
-                named = tuple(zip(system.parameter_names[action], arguments, strict=True))
+                named_arguments = tuple(zip(system.parameter_names[action], arguments, strict=True))
                 inside = system.fault(after, state) is None and system.inside(after)
-                found.append(Step(state, names[action], named, after, inside))
-        steps[state] = tuple(dict.fromkeys(found))
-        waiting += [step.after for step in found if step.inside]
+                result.append(Step(state, names[action], named_arguments, after, inside))
+        steps[state] = tuple(dict.fromkeys(result))
+        waiting += [step.after for step in result if step.inside]
     return Graph(initial, steps)
 
 
@@ -109,33 +109,33 @@ def matches(steps: Taken[Any], step: Step) -> bool:
 
 
 def _is_one(pattern: Pattern, step: Step) -> bool:
-    given = dict(step.arguments)
+    arguments = dict(step.arguments)
     if pattern.action not in (None, step.action):
         return False
-    fixed = {**dict(zip(given, pattern.positional, strict=False)), **dict(pattern.arguments)}
-    if any(given[name] != value for name, value in fixed.items()):
+    fixed = {**dict(zip(arguments, pattern.positional, strict=False)), **dict(pattern.arguments)}
+    if any(arguments[name] != value for name, value in fixed.items()):
         return False
     if pattern.where is None:
         return True
     names = list(inspect.signature(pattern.where).parameters)[1:]
     if "after" in names and not step.inside:
         return True
-    return pattern.where(step.before, **{name: {"after": step.after, **given}[name] for name in names})
+    return pattern.where(step.before, **{name: {"after": step.after, **arguments}[name] for name in names})
 
 
 def fairness_of(declaration: Declaration) -> list[Fair[Any]]:
     """The fairness assumptions of a model."""
-    found: list[Fair[Any]] = []
+    assumptions: list[Fair[Any]] = []
     for action in declaration.actions:
         types = {parameter.name: parameter.type for parameter in action.parameters}
         for values in product(*(list(types[name].members()) for name in action.per)):
             if action.fair is not None:
                 pattern = Pattern(action.name, tuple(zip(action.per, values, strict=True)))
-                found.append(Fair(action.fair, Taken((pattern,))))
+                assumptions.append(Fair(action.fair, Taken((pattern,))))
     for method in declaration.fairness:
         formula = method.function(declaration.model)
-        found += [part for part in conjuncts(formula) if isinstance(part, Fair)]
-    return found
+        assumptions += [part for part in conjuncts(formula) if isinstance(part, Fair)]
+    return assumptions
 
 
 # -- evaluating a formula on one behaviour --------------------------------------------------------
@@ -206,6 +206,6 @@ def lassos(graph: Graph, longest: int) -> Iterator[Lasso]:
     while waiting:
         path = waiting.pop(0)
         follows = graph.follows(path[-1])
-        yield from (Lasso(graph, tuple(path), place) for place, p in enumerate(path) if p in follows)
+        yield from (Lasso(graph, tuple(path), index) for index, p in enumerate(path) if p in follows)
         if len(path) < longest and path[-1][1] is not None:
             waiting += [[*path, later] for later in follows]

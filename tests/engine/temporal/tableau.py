@@ -51,8 +51,8 @@ def refuted(graph: Graph, formula: Formula[Any], fairness: Iterable[Fair[Any]]) 
     guessed = list(dict.fromkeys(part for part in subformulas(formula) if isinstance(part, Fair)))
     for truth in product((False, True), repeat=len(guessed)):
         tableau = _Tableau(graph, formula, dict(zip(guessed, truth, strict=True)))
-        wanted = [*((fair, True) for fair in fairness), *zip(guessed, truth, strict=True)]
-        for conditions in product(*(tableau.conditions(fair, true) for fair, true in wanted)):
+        requirements = [*((fair, True) for fair in fairness), *zip(guessed, truth, strict=True)]
+        for conditions in product(*(tableau.conditions(fair, true) for fair, true in requirements)):
             if tableau.has_path(conditions):
                 return True
     return False
@@ -79,17 +79,17 @@ def guesses(formula: Formula[Any]) -> int:
 
 def _guessed(formula: Formula[Any]) -> list[Formula[Any]]:
     """The subformulas whose truth at the next position must be guessed."""
-    found: dict[Formula[Any], None] = {}
+    seen: dict[Formula[Any], None] = {}
     for part in subformulas(formula):
         match part:
             case NextState(inner):
-                found[inner] = None
+                seen[inner] = None
             case Always() | Eventually() | Until():
-                found[part] = None
+                seen[part] = None
             case LeadsTo(_, effect):
-                found[Eventually(effect)] = None
-                found[part] = None
-    return list(found)
+                seen[Eventually(effect)] = None
+                seen[part] = None
+    return list(seen)
 
 
 class _Tableau:
@@ -108,14 +108,14 @@ class _Tableau:
         self.arcs: dict[Node, list[Node]] = {}
         begins = [numbers[p] for state in graph.initial for p in graph.positions(state)]
         self._explore([(k, g) for k in begins for g in _bits(self.all & ~self.truth(formula, k))])
-        self.promises = [self._kept(one) for one in self.guessed]
+        self.promises = [self._kept(subformula) for subformula in self.guessed]
 
     # -- what is true where --
 
     def guess(self, formula: Formula[Any]) -> int:
         """The guesses by which a formula is true at the next position."""
-        place = self.guessed.index(formula)
-        return sum(1 << guess for guess in range(1 << len(self.guessed)) if guess >> place & 1)
+        index = self.guessed.index(formula)
+        return sum(1 << guess for guess in range(1 << len(self.guessed)) if guess >> index & 1)
 
     def truth(self, formula: Formula[Any], position: int) -> int:
         """The guesses with which a formula is true at a position."""
@@ -194,11 +194,11 @@ class _Tableau:
     def _guessing(self, k: int) -> dict[int, list[int]]:
         """Group the guesses at a position by the guess that must have been made before them."""
         if k not in self._sources:
-            found: dict[int, list[int]] = {}
+            masks: dict[int, list[int]] = {}
             for guess in range(1 << len(self.guessed)):
-                true = (self.truth(one, k) >> guess & 1 for one in self.guessed)
-                found.setdefault(sum(bit << place for place, bit in enumerate(true)), []).append(guess)
-            self._sources[k] = found
+                true = (self.truth(subformula, k) >> guess & 1 for subformula in self.guessed)
+                masks.setdefault(sum(bit << index for index, bit in enumerate(true)), []).append(guess)
+            self._sources[k] = masks
         return self._sources[k]
 
     def conditions(self, fair: Fair[Any], true: bool) -> list[Condition]:
@@ -215,11 +215,13 @@ class _Tableau:
 
     def has_path(self, conditions: Iterable[Condition]) -> bool:
         """True if some path from an initial node fulfils every eventuality and all conditions."""
-        wanted = list(conditions)
-        hull = {node for node in self.arcs if all(node[0] in one.stays for one in wanted)}
+        requirements = list(conditions)
+        hull = {
+            node for node in self.arcs if all(node[0] in requirement.stays for requirement in requirements)
+        }
         goals: list[Callable[[Node], bool]] = [
             *(lambda n, p=promise: p[n[0]] >> n[1] & 1 for promise in self.promises),  # type: ignore[misc]
-            *(lambda n, a=again: n[0] in a for one in wanted for again in one.again),  # type: ignore[misc]
+            *(lambda n, a=again: n[0] in a for requirement in requirements for again in requirement.again),  # type: ignore[misc]
             lambda _: True,
         ]
         while True:
@@ -231,10 +233,10 @@ class _Tableau:
 
     def _to(self, goal: set[Node], within: set[Node]) -> set[Node]:
         """The nodes from which a goal is reachable within a set."""
-        found = set(goal)
-        while more := self._before(found, within) - found:
-            found |= more
-        return found
+        reached = set(goal)
+        while frontier := self._before(reached, within) - reached:
+            reached |= frontier
+        return reached
 
     def _before(self, targets: set[Node], within: set[Node]) -> set[Node]:
         """The nodes of a set that have an arc to any of the given nodes."""
@@ -242,7 +244,7 @@ class _Tableau:
 
 
 def _bits(number: int) -> list[int]:
-    return [place for place in range(number.bit_length()) if number >> place & 1]
+    return [index for index in range(number.bit_length()) if number >> index & 1]
 
 
 def _fold(join: Callable[[int, int], int], parts: Iterable[int], start: int) -> int:
@@ -255,9 +257,9 @@ def verdicts(model: Model[Any]) -> dict[str, bool]:
     """Map each temporal property of a model to whether it holds."""
     declaration = declare(model)
     graph, fairness = graph_of(declaration), fairness_of(declaration)
-    found = {}
+    components = {}
     for prop in declaration.temporal:
         values = product(*(list(parameter.type.members()) for parameter in prop.parameters))
         formulas = [prop.function(model, *chosen) for chosen in values]
-        found[prop.name] = not any(refuted(graph, formula, fairness) for formula in formulas)
-    return found
+        components[prop.name] = not any(refuted(graph, formula, fairness) for formula in formulas)
+    return components

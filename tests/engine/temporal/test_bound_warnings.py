@@ -118,12 +118,12 @@ class ForgetfulRetry(Retry):
         return None if s.sent or s.arrived else evolve(s, sent=True)
 
 
-def warned(result: Result) -> list[Diagnostic]:
+def bound_warnings(result: Result) -> list[Diagnostic]:
     """The warnings about bounds."""
     return [
-        one
-        for one in result.warnings
-        if one.code in (WarningCode.LOOP_BEYOND_BOUND, WarningCode.POSSIBLE_LOOP_BEYOND_BOUND)
+        warning
+        for warning in result.warnings
+        if warning.code in (WarningCode.LOOP_BEYOND_BOUND, WarningCode.POSSIBLE_LOOP_BEYOND_BOUND)
     ]
 
 
@@ -135,7 +135,7 @@ def test_a_bound_that_hides_a_violation_is_named(engine: str, model: Model[Any],
     """The warning names the property, the step and the bound. Properties that hold regardless get none."""
     result = run(model, engine)
     assert result.exit_code == 3
-    (warning,) = warned(result)
+    (warning,) = bound_warnings(result)
     assert warning.startswith("`arrives` ")
     assert f"send() leads beyond {bound}" in warning
 
@@ -143,7 +143,7 @@ def test_a_bound_that_hides_a_violation_is_named(engine: str, model: Model[Any],
 def test_the_hidden_violation_is_found_without_the_bound() -> None:
     """This confirms that the warning is justified."""
     assert verdicts(ForgetfulRetry())["arrives"] is False
-    assert warned(run(ForgetfulRetry())) == []
+    assert bound_warnings(run(ForgetfulRetry())) == []
 
 
 @frozen
@@ -186,7 +186,7 @@ def test_a_bound_that_hides_nothing_gives_no_warning(engine: str) -> None:
     """Beyond the bound, fairness would still force an answer."""
     result = run(Ticking(), engine)
     assert result.bounds_reached
-    assert warned(result) == []
+    assert bound_warnings(result) == []
 
 
 @frozen
@@ -257,27 +257,29 @@ class UndefinedBeyond(GivingUp):
         return super().deliver(s)
 
 
-def doubted(result: Result) -> list[str]:
+def properties_with_warnings(result: Result) -> list[str]:
     """The properties that have a warning about a bound."""
-    is_refuted_beyond = any(warning.code is WarningCode.LOOP_BEYOND_BOUND for warning in warned(result))
+    is_refuted_beyond = any(
+        warning.code is WarningCode.LOOP_BEYOND_BOUND for warning in bound_warnings(result)
+    )
     assert result.exit_code == (3 if is_refuted_beyond else 0)
-    return [warning.name for warning in warned(result)]
+    return [warning.name for warning in bound_warnings(result)]
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("model", [Spinning(), SpinningWithin()], ids=["type", "boundary"])
 def test_a_loop_of_several_fair_steps_that_a_bound_cuts_is_named(engine: str, model: Model[Any]) -> None:
     result = run(model, engine)
-    assert doubted(result) == ["finishes", "settles"]
-    assert warned(result)[0].code is WarningCode.LOOP_BEYOND_BOUND
+    assert properties_with_warnings(result) == ["finishes", "settles"]
+    assert bound_warnings(result)[0].code is WarningCode.LOOP_BEYOND_BOUND
 
 
 def test_a_loop_that_never_closes_within_the_bounds_is_named() -> None:
-    assert doubted(run(Spinning(most=0), properties=["finishes"])) == ["finishes"]
+    assert properties_with_warnings(run(Spinning(most=0), properties=["finishes"])) == ["finishes"]
 
 
 def test_a_loop_that_fairness_ends_gives_no_warning() -> None:
-    assert doubted(run(GivingUp())) == []
+    assert properties_with_warnings(run(GivingUp())) == []
 
 
 @frozen
@@ -289,7 +291,7 @@ class GivingUpEarly(GivingUp):
 
 
 def test_a_loop_whose_exit_closes_well_beyond_the_bound_is_named() -> None:
-    assert doubted(run(GivingUpEarly())) == ["finishes", "settles"]
+    assert properties_with_warnings(run(GivingUpEarly())) == ["finishes", "settles"]
 
 
 def test_a_violation_that_cannot_be_ruled_out_gives_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -297,8 +299,8 @@ def test_a_violation_that_cannot_be_ruled_out_gives_a_warning(monkeypatch: pytes
     undefined = run(UndefinedBeyond())
     monkeypatch.setattr("checker.engine.temporal.cut_loops.MAX_STATES", 3)
     for result in (undefined, run(GivingUp())):
-        assert doubted(result) == ["finishes", "settles"]
-        assert "could not be ruled out" in warned(result)[0]
+        assert properties_with_warnings(result) == ["finishes", "settles"]
+        assert "could not be ruled out" in bound_warnings(result)[0]
 
 
 @frozen
@@ -325,9 +327,9 @@ class FormattingTheCounter(GivingUp):
 @pytest.mark.parametrize("model", [GivingUpMuchLater(), CatchingErrors(), FormattingTheCounter()])
 def test_a_counter_that_is_read_may_matter_at_any_distance(model: Model[Any]) -> None:
     result = run(model)
-    assert doubted(result) == ["finishes", "settles"]
-    assert not any(warning.code is WarningCode.LOOP_BEYOND_BOUND for warning in warned(result))
-    assert "beyond `tries: 0..3 (0 .. most)` could not be ruled out" in warned(result)[0]
+    assert properties_with_warnings(result) == ["finishes", "settles"]
+    assert not any(warning.code is WarningCode.LOOP_BEYOND_BOUND for warning in bound_warnings(result))
+    assert "beyond `tries: 0..3 (0 .. most)` could not be ruled out" in bound_warnings(result)[0]
 
 
 @frozen
@@ -337,7 +339,7 @@ class StoppingByItself(GivingUp):
 
 
 def test_a_model_that_terminates_beyond_the_bound_has_no_warning() -> None:
-    assert doubted(run(StoppingByItself())) == []
+    assert properties_with_warnings(run(StoppingByItself())) == []
 
 
 def test_a_cluster_too_large_to_unroll_has_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -345,8 +347,8 @@ def test_a_cluster_too_large_to_unroll_has_a_warning(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr("checker.engine.temporal.cut_loops.MAX_STATES", 3)
     crashes_only = run(HeartbeatNodes())
     assert [bound.path for bound in crashes_only.bounds_reached] == ["crashes"]
-    assert doubted(crashes_only) == []
-    warnings = warned(run(HeartbeatNodes(max_in_flight=1)))
+    assert properties_with_warnings(crashes_only) == []
+    warnings = bound_warnings(run(HeartbeatNodes(max_in_flight=1)))
     assert warnings
     assert all(
         warning.code is WarningCode.POSSIBLE_LOOP_BEYOND_BOUND and "crashes" not in warning
@@ -369,7 +371,7 @@ class Climbing(Spinning):
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_cut_loop_is_found_in_a_graph_without_cycles(engine: str) -> None:
-    assert doubted(run(Climbing(), engine, properties=["finishes"])) == ["finishes"]
+    assert properties_with_warnings(run(Climbing(), engine, properties=["finishes"])) == ["finishes"]
 
 
 # -- against the oracle -----------------------------------------------------------------------------
@@ -423,9 +425,9 @@ def compare(case: Case) -> None:
     liveness = liveness_of(declaration, declaration.temporal)
     assert liveness is not None
     source = Source(ReferenceSystem(declaration), liveness.letters, list(graph.steps), None, lambda: None)
-    made = build_explicit_graph(source)
-    told = any(
-        made.find(automaton_of(claim.counter), claim.constraints, beyond=True) is not None
+    result = build_explicit_graph(source)
+    has_lasso = any(
+        result.find(automaton_of(claim.counter), claim.constraints, beyond=True) is not None
         for claim in liveness.claims
     )
-    assert told == refuted(Open(graph.initial, graph.steps), formula, fairness)
+    assert has_lasso == refuted(Open(graph.initial, graph.steps), formula, fairness)

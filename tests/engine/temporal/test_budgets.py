@@ -106,10 +106,10 @@ def quorate(tmp_path: Path, *arguments: str) -> subprocess.CompletedProcess[str]
     return subprocess.run([*command, *arguments], cwd=ROOT, capture_output=True, text=True, timeout=60)
 
 
-def of(result: dict[str, Any], name: str) -> dict[str, Any]:
+def get_property(result: dict[str, Any], name: str) -> dict[str, Any]:
     """The entry for a property in a JSON result."""
-    (found,) = (prop for prop in result["properties"] if prop["title"] == name)
-    return found  # type: ignore[no-any-return]
+    (candidate,) = (prop for prop in result["properties"] if prop["title"] == name)
+    return candidate  # type: ignore[no-any-return]
 
 
 @pytest.mark.parametrize("slow_at", [0, LAST], ids=["graph", "lassos"])
@@ -131,23 +131,23 @@ def test_the_reason_for_stopping_the_lasso_search_is_reported(
 
 
 def is_reported(tmp_path: Path, reason: str, *options: str) -> None:
-    done = quorate(tmp_path, *options, "--format", "json")
-    result = json.loads(done.stdout)
+    completed = quorate(tmp_path, *options, "--format", "json")
+    result = json.loads(completed.stdout)
     assert result["stopped"] == reason
     assert result["verdict"] == "unknown"
-    assert of(result, "arrives")["verdict"] == "unknown"
-    assert of(result, "arrives")["evidence"] == reason
-    assert of(result, "is_small")["verdict"] == "exhaustive for this size"
-    assert done.returncode == 3
-    shown = quorate(tmp_path, *options).stdout
-    assert "\nunknown: arrives\n" in shown
-    assert f"stopped: {reason}" in shown
+    assert get_property(result, "arrives")["verdict"] == "unknown"
+    assert get_property(result, "arrives")["evidence"] == reason
+    assert get_property(result, "is_small")["verdict"] == "exhaustive for this size"
+    assert completed.returncode == 3
+    stdout = quorate(tmp_path, *options).stdout
+    assert "\nunknown: arrives\n" in stdout
+    assert f"stopped: {reason}" in stdout
 
 
 def test_the_property_is_decided_given_enough_time(tmp_path: Path) -> None:
     result = json.loads(quorate(tmp_path, "-c", "pressed=false", "--format", "json").stdout)
     assert result["stopped"] is None
-    assert of(result, "arrives")["verdict"] == "exhaustive for this size"
+    assert get_property(result, "arrives")["verdict"] == "exhaustive for this size"
 
 
 # -- the native engine ----------------------------------------------------------------------------
@@ -157,12 +157,12 @@ STATES = {7: 296_448, 8: 1_745_408}
 """Of two-phase commit, by the number of participants."""
 
 
-def searched(rms: int, model: type[TwoPhaseCommit] = TwoPhaseCommit, **more: Any) -> Result:
+def check_natively(rms: int, model: type[TwoPhaseCommit] = TwoPhaseCommit, **kwargs: Any) -> Result:
     """Check a model natively, without symmetry."""
-    return check(model(rms=rms), engine="native", symmetry=False, properties=ASKED, **more)
+    return check(model(rms=rms), engine="native", symmetry=False, properties=ASKED, **kwargs)
 
 
-def left_open(result: Result, rms: int) -> None:
+def assert_undecided(result: Result, rms: int) -> None:
     """Assert that the state search finished but the temporal property is unknown."""
     assert result.states is not None
     assert result.states.distinct == STATES[rms]
@@ -176,22 +176,24 @@ def left_open(result: Result, rms: int) -> None:
 
 def test_running_out_of_memory_for_the_graph_is_reported() -> None:
     """The search needs half of this budget and the graph twice the budget. The violation needs the graph."""
-    searched(2, TwoPhaseCommitWaits, workers=1)  # or the imports of a first search would use up the budget
+    check_natively(
+        2, TwoPhaseCommitWaits, workers=1
+    )  # or the imports of a first search would use up the budget
     limit = psutil.Process().memory_info().rss + 16_000_000
-    found = searched(7, TwoPhaseCommitWaits, memory_gib=limit / GIB, workers=1)
-    assert found.stopped is not None
-    assert found.stopped.startswith("the memory budget of ")
-    left_open(found, 7)
+    result = check_natively(7, TwoPhaseCommitWaits, memory_gib=limit / GIB, workers=1)
+    assert result.stopped is not None
+    assert result.stopped.startswith("the memory budget of ")
+    assert_undecided(result, 7)
 
 
 def test_a_native_graph_that_is_interrupted_is_reported() -> None:
     """The interruption comes when the search has stored its last state."""
     seen: list[Progress] = []
-    found = searched(
+    result = check_natively(
         8, progress=seen.append, stopped=lambda: bool(seen) and seen[-1].states == STATES[8], workers=1
     )
-    assert found.stopped == "interrupted"
-    left_open(found, 8)
+    assert result.stopped == "interrupted"
+    assert_undecided(result, 8)
 
 
 def test_ctrl_c_while_building_a_native_graph_keeps_the_partial_result() -> None:
@@ -217,6 +219,6 @@ def test_ctrl_c_while_building_a_native_graph_keeps_the_partial_result() -> None
     result = json.loads(out)
     assert result["stopped"] == "interrupted"
     assert result["states"]["distinct"] == STATES[8]
-    assert of(result, "termination")["evidence"] == "interrupted"
-    assert of(result, "consistency")["verdict"] == "exhaustive for this size"
+    assert get_property(result, "termination")["evidence"] == "interrupted"
+    assert get_property(result, "consistency")["verdict"] == "exhaustive for this size"
     assert process.returncode == 3

@@ -65,7 +65,7 @@ class Late(Model[Tasks]):
 Made = Callable[[Late], Formula[Tasks]]
 
 
-def asking(made: Made) -> Late:
+def with_property(made: Made) -> Late:
     """A `Late` model with one temporal property, built by `made`."""
 
     def claim(model: Late) -> Formula[Tasks]:
@@ -180,7 +180,7 @@ def by_a_function_that_remembers(_: Late) -> Formula[Tasks]:
 )
 def test_each_loop_iteration_captures_its_own_value(made: Made) -> None:
     """Only the last task is done, so a formula about every task must be false."""
-    assert verdicts(asking(made)) == {"claim": False}
+    assert verdicts(with_property(made)) == {"claim": False}
 
 
 def test_generated_code_captures_the_same_values() -> None:
@@ -243,7 +243,7 @@ def test_a_function_that_is_defined_later_is_found() -> None:
 
         return found
 
-    assert verdicts(asking(made)) == {"claim": True}
+    assert verdicts(with_property(made)) == {"claim": True}
 
 
 def test_a_lambda_from_the_iteration_that_breaks_the_loop_is_accepted() -> None:
@@ -256,7 +256,7 @@ def test_a_lambda_from_the_iteration_that_breaks_the_loop_is_accepted() -> None:
                 break
         return eventually(found)
 
-    assert verdicts(asking(made)) == {"claim": True}
+    assert verdicts(with_property(made)) == {"claim": True}
 
 
 def test_recursive_and_mutually_recursive_functions_can_be_captured() -> None:
@@ -268,7 +268,7 @@ def test_recursive_and_mutually_recursive_functions_can_be_captured() -> None:
         return number != 0 and even(number - 1)
 
     assert capture(lambda: (even(4), odd(4)))() == (True, False)
-    assert verdicts(asking(lambda _: eventually(lambda s: s.done[2] and even(6)))) == {"claim": True}
+    assert verdicts(with_property(lambda _: eventually(lambda s: s.done[2] and even(6)))) == {"claim": True}
 
 
 def test_a_function_without_free_variables_is_not_copied() -> None:

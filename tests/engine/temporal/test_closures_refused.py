@@ -9,7 +9,7 @@ import pytest
 from checker.lang import Formula, all_of, eventually, taken
 from checker.lang.errors import SpecError
 from tests.engine.temporal.engines import run, verdicts
-from tests.engine.temporal.test_closures import Late, Made, Tasks, asking
+from tests.engine.temporal.test_closures import Late, Made, Tasks, with_property
 
 # ruff: noqa: B023 - variables of loops in functions are what this is about
 
@@ -75,7 +75,7 @@ def asked_of_steps(_: Late) -> Formula[Tasks]:
 def test_a_lambda_from_a_finished_loop_is_refused(made: Made) -> None:
     """It would see only the last iteration's value. The error points at it and suggests `i=i`."""
     with pytest.raises(SpecError) as refused:
-        run(asking(made))
+        run(with_property(made))
     problem = refused.value.problem
     assert problem.code == "closure/last-round"
     assert problem.at is not None
@@ -96,7 +96,7 @@ def test_a_collection_that_changes_is_refused() -> None:
         return all_of(*parts)
 
     with pytest.raises(SpecError, match="`seen` was"):
-        run(asking(made))
+        run(with_property(made))
 
 
 PARTS: list[Formula[Tasks]] = []
@@ -109,6 +109,6 @@ KEPT = [eventually(lambda s, number=number: s.done[number]) for number in range(
 def test_a_global_variable_that_changes_is_refused() -> None:
     """A module-level loop changes the variable for every function."""
     with pytest.raises(SpecError, match=r"`NUMBER` was 0 .* but is 2 now"):
-        run(asking(lambda _: all_of(*PARTS)))
-    assert verdicts(asking(lambda _: all_of(*KEPT))) == {"claim": False}
-    assert verdicts(asking(lambda _: PARTS[2])) == {"claim": True}
+        run(with_property(lambda _: all_of(*PARTS)))
+    assert verdicts(with_property(lambda _: all_of(*KEPT))) == {"claim": False}
+    assert verdicts(with_property(lambda _: PARTS[2])) == {"claim": True}

@@ -69,17 +69,17 @@ class Counting(Model[Count]):
         return s
 
 
-def with_property(function: Any, **more: Any) -> Model[Any]:
+def with_property(function: Any, **kwargs: Any) -> Model[Any]:
     """A `Counting` model with one temporal property, which returns `function(model)`."""
 
     def asked(self: Counting) -> Formula[Count]:
         return function(self)  # type: ignore[no-any-return]
 
-    body = {"asked": temporal(asked), "__module__": __name__, **more}
+    body = {"asked": temporal(asked), "__module__": __name__, **kwargs}
     return frozen(type("Asking", (Counting,), body))()  # type: ignore[no-any-return]
 
 
-def refused(model: Model[Any]) -> SpecError:
+def expect_error(model: Model[Any]) -> SpecError:
     """The SpecError that checking a model raises."""
     with pytest.raises(SpecError) as caught:
         checker.check(model, engine="python", deadlock=False)
@@ -133,11 +133,11 @@ WRONG: dict[str, tuple[str, Callable[[Any], Any]]] = {
 }
 
 
-@pytest.mark.parametrize("what", WRONG)
-def test_an_invalid_formula_is_refused(what: str) -> None:
+@pytest.mark.parametrize("description", WRONG)
+def test_an_invalid_formula_is_refused(description: str) -> None:
     """The error has the expected code and points into this file."""
-    code, function = WRONG[what]
-    error = refused(with_property(function))
+    code, function = WRONG[description]
+    error = expect_error(with_property(function))
     assert error.problem.code == code
     assert error.problem.at is not None
     assert error.problem.at.file.endswith("test_errors.py")
@@ -145,19 +145,19 @@ def test_an_invalid_formula_is_refused(what: str) -> None:
 
 def test_a_predicate_that_raises_is_an_error_in_every_state() -> None:
     """An exception in an atom is treated as neither true nor false."""
-    error = refused(with_property(lambda m: eventually(lambda s: 1 // s.n == 5)))
+    error = expect_error(with_property(lambda m: eventually(lambda s: 1 // s.n == 5)))
     assert error.problem.code == "property/raises"
 
 
 @pytest.mark.parametrize("answer", [None, 1, "yes"])
 def test_a_predicate_that_returns_no_bool_is_an_error(answer: Any) -> None:
     """Python's truthiness is not applied."""
-    error = refused(with_property(lambda m: always(lambda s: answer)))
+    error = expect_error(with_property(lambda m: always(lambda s: answer)))
     assert error.problem.code == "property/not-a-bool"
 
 
 def test_a_where_that_returns_no_bool_is_an_error() -> None:
-    error = refused(with_property(lambda m: eventually(taken(m.sets, where=lambda s, to: to))))
+    error = expect_error(with_property(lambda m: eventually(taken(m.sets, where=lambda s, to: to))))
     assert error.problem.code == "property/not-a-bool"
 
 
@@ -173,7 +173,7 @@ def test_a_formula_whose_automaton_is_too_large_is_refused() -> None:
     def pattern(m: Counting) -> Formula[Count]:
         return ~eventually(always(until(two, leads_to(two, deep(m)))))
 
-    assert refused(with_property(pattern)).problem.code == "temporal/too-large"
+    assert expect_error(with_property(pattern)).problem.code == "temporal/too-large"
 
 
 # -- fairness --------------------------------------------------------------------------------------
@@ -192,14 +192,14 @@ UNFAIR: dict[str, tuple[str, Callable[[Any], Any]]] = {
 }
 
 
-@pytest.mark.parametrize("what", UNFAIR)
-def test_an_assumption_other_than_fairness_is_refused(what: str) -> None:
-    code, function = UNFAIR[what]
+@pytest.mark.parametrize("description", UNFAIR)
+def test_an_assumption_other_than_fairness_is_refused(description: str) -> None:
+    code, function = UNFAIR[description]
 
     def assumed(self: Counting) -> Formula[Count]:
         return function(self)  # type: ignore[no-any-return]
 
-    error = refused(with_property(lambda m: eventually(two), assumed=fairness(assumed)))
+    error = expect_error(with_property(lambda m: eventually(two), assumed=fairness(assumed)))
     assert error.problem.code == code
     assert error.problem.at is not None
 
@@ -210,7 +210,7 @@ def test_per_must_name_a_parameter_of_the_action() -> None:
         return Count(to)
 
     marked = action(fair="weak", per="too")(steps)
-    error = refused(with_property(lambda m: eventually(two), steps=marked))
+    error = expect_error(with_property(lambda m: eventually(two), steps=marked))
     assert error.problem.code == "fairness/action"
 
 
@@ -223,8 +223,8 @@ def test_per_over_a_state_dependent_domain_ranges_over_its_type() -> None:
     def steps(self: Counting, s: Count, to: Small = one_of(held)) -> Count | None:
         return Count(to)
 
-    def verdict(**more: Any) -> list[bool]:
-        marked = action(**more)(steps)
+    def verdict(**kwargs: Any) -> list[bool]:
+        marked = action(**kwargs)(steps)
         model = with_property(lambda m: weakly_fair(m.steps, to=2), held=held, steps=marked)
         result = checker.check(model, engine="python", deadlock=False)
         return [prop.verdict.evidence.holds for prop in result.properties]
@@ -235,7 +235,7 @@ def test_per_over_a_state_dependent_domain_ranges_over_its_type() -> None:
 
 def test_a_formula_in_a_class_body_is_refused() -> None:
     """It would silently go unchecked."""
-    error = refused(with_property(lambda m: eventually(two), lost=Always(eventually(two))))
+    error = expect_error(with_property(lambda m: eventually(two), lost=Always(eventually(two))))
     assert error.problem.code == "temporal/in-class-body"
 
 

@@ -33,7 +33,7 @@ from checker.lang import (
 from checker.lang.errors import SpecError
 from tests.engine.temporal.engines import ENGINES, run
 from tests.engine.temporal.engines import temporal as judged
-from tests.engine.temporal.test_errors import Count, Counting, refused, with_property
+from tests.engine.temporal.test_errors import Count, Counting, expect_error, with_property
 
 each_engine = pytest.mark.parametrize("engine", ENGINES)
 
@@ -53,7 +53,7 @@ def test_a_where_that_is_always_true_is_omitted() -> None:
 
 
 def test_a_predicate_with_the_wrong_arity_is_shown_with_its_parameters() -> None:
-    error = refused(with_property(lambda m: eventually(lambda s, t: True)))
+    error = expect_error(with_property(lambda m: eventually(lambda s, t: True)))
     assert error.problem.what == "`lambda s, t: True` does not take one state"
 
 
@@ -81,12 +81,12 @@ NO_BOOL: dict[str, Callable[[Any], Any]] = {
 }
 
 
-@pytest.mark.parametrize("what", NO_BOOL)
-def test_a_non_bool_result_is_located_in_the_spec(what: str) -> None:
+@pytest.mark.parametrize("description", NO_BOOL)
+def test_a_non_bool_result_is_located_in_the_spec(description: str) -> None:
     """The location is the body of a lambda, or the `return` that was executed."""
-    error = refused(with_property(NO_BOOL[what], is_high=is_high_too))
-    place = error.problem.at
-    assert place is not None
+    error = expect_error(with_property(NO_BOOL[description], is_high=is_high_too))
+    location = error.problem.at
+    assert location is not None
     lines = Path(__file__).read_text().splitlines()
     expected = {
         "a lambda": "None",
@@ -96,22 +96,25 @@ def test_a_non_bool_result_is_located_in_the_spec(what: str) -> None:
         "a where": "to",
     }
     assert error.problem.code == "property/not-a-bool"
-    assert (Path(place.file).name, lines[place.line - 1][place.column - 1 : (place.end or 0) - 1]) == (
+    assert (
+        Path(location.file).name,
+        lines[location.line - 1][location.column - 1 : (location.end or 0) - 1],
+    ) == (
         "test_formula_descriptions.py",
-        expected[what],
+        expected[description],
     )
 
 
-@pytest.mark.parametrize("what", ["a lambda", "a lambda, later", "a where"])
-def test_both_engines_report_the_same_location(what: str) -> None:
+@pytest.mark.parametrize("description", ["a lambda", "a lambda, later", "a where"])
+def test_both_engines_report_the_same_location(description: str) -> None:
     """The compiler rejects the type and CPython the first value, but both point at the expression."""
-    places = []
+    locations = []
     for engine in ENGINES:
         with pytest.raises(SpecError) as caught:
-            checker.check(with_property(NO_BOOL[what]), engine=engine, deadlock=False)  # type: ignore[arg-type]
-        places.append(caught.value.problem.at)
-    assert len(places) == 2
-    assert places[0] == places[1]
+            checker.check(with_property(NO_BOOL[description]), engine=engine, deadlock=False)  # type: ignore[arg-type]
+        locations.append(caught.value.problem.at)
+    assert len(locations) == 2
+    assert locations[0] == locations[1]
 
 
 # -- reasons ---------------------------------------------------------------------------------------
@@ -129,8 +132,8 @@ def test_a_stuttering_lasso_is_not_described_as_recurring(engine: str) -> None:
 def test_a_cyclic_lasso_is_described_as_recurring() -> None:
     """The offending state is in the loop."""
     model = with_property(lambda m: eventually_always(~taken(m.sets)))
-    (why,) = judged(run(model))["asked"].why
-    assert why.endswith(", which recurs infinitely often")
+    (explanation,) = judged(run(model))["asked"].why
+    assert explanation.endswith(", which recurs infinitely often")
 
 
 # -- notes on symmetry -----------------------------------------------------------------------------
@@ -231,8 +234,8 @@ def test_assumptions_that_differ_only_in_values_are_grouped() -> None:
     prop = judged(run(EachCat()))["all_stay_awake"]
     assert prop.trace is not None
     kinds: dict[str, int] = {}
-    for one in prop.trace.fairness:
-        kinds[one.kind] = kinds.get(one.kind, 0) + 1
+    for assumption in prop.trace.fairness:
+        kinds[assumption.kind] = kinds.get(assumption.kind, 0) + 1
     assert kinds == {
         "weak fairness of turns(c)": 3,
         "strong fairness of turns(c)": 3,

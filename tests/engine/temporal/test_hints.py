@@ -93,7 +93,7 @@ def test_fairness_that_rules_out_the_premise_is_vacuous(model: Asks, tests: bool
     source = Source(ReferenceSystem(declaration), liveness.letters, states, None, lambda: None)
     graph, (claim,) = build_explicit_graph(source), liveness.claims
     tested = automaton_of(trigger_formula(claim, liveness.letters))
-    answers = Constraint("weak", [one.name for one in declaration.actions].index("is_answered"))
+    answers = Constraint("weak", [action.name for action in declaration.actions].index("is_answered"))
     assert graph.find(tested, claim.constraints) is not None
     assert graph.find(automaton_of(claim.counter), (*claim.constraints, answers)) is None
     assert (graph.find(tested, (*claim.constraints, answers)) is not None) == tests

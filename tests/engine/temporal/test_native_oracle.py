@@ -9,7 +9,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from checker.lang import frozen, temporal
-from tests.engine.temporal.engines import ENGINES, holding, lasso_of, run
+from tests.engine.temporal.engines import ENGINES, get_verdicts, lasso_of, run
 from tests.engine.temporal.engines import temporal as judged
 from tests.engine.temporal.oracle import fairness_of, graph_of
 from tests.engine.temporal.strategies import cases, claims
@@ -22,14 +22,14 @@ MANY = st.lists(claims, min_size=6, max_size=10).map(tuple)
 """Compiling a model takes longest, so each is asked much."""
 
 
-def asking(case: Case, more: tuple[Tree, ...]) -> Walk:
+def with_properties(case: Case, extra_trees: tuple[Tree, ...]) -> Walk:
     """The model of a case, with additional temporal properties."""
     base = type(case.model())
     body: dict[str, Any] = {"__module__": __name__}
-    for number, tree in enumerate(more):
+    for number, tree in enumerate(extra_trees):
         body[f"claim_{number}"] = temporal(_claim(tree))
-    made = frozen(type("AskedMuch", (base,), body))
-    return made(**{name: getattr(case.walk, name) for name in CONSTANTS})  # type: ignore[no-any-return]
+    cls = frozen(type("AskedMuch", (base,), body))
+    return cls(**{name: getattr(case.walk, name) for name in CONSTANTS})  # type: ignore[no-any-return]
 
 
 def _claim(tree: Tree) -> Any:
@@ -39,24 +39,28 @@ def _claim(tree: Tree) -> Any:
     return claim
 
 
-def agree(case: Case, more: tuple[Tree, ...]) -> None:
+def agree(case: Case, extra_trees: tuple[Tree, ...]) -> None:
     """Assert that both engines agree, with one and two workers, and match the oracle on small formulas."""
-    model = asking(case, more)
-    python, alone, together = run(model), run(model, "native", workers=1), run(model, "native", workers=2)
-    assert holding(alone) == holding(python)
-    assert [(p.verdict, p.evidence, p.trace, p.why) for p in judged(alone).values()] == [
+    model = with_properties(case, extra_trees)
+    python, sequential, together = (
+        run(model),
+        run(model, "native", workers=1),
+        run(model, "native", workers=2),
+    )
+    assert get_verdicts(sequential) == get_verdicts(python)
+    assert [(p.verdict, p.evidence, p.trace, p.why) for p in judged(sequential).values()] == [
         (p.verdict, p.evidence, p.trace, p.why) for p in judged(together).values()
     ]
     declaration = case.declaration()
     graph, fairness = graph_of(declaration), fairness_of(declaration)
-    for name, tree in [("claim", case.claim), *((f"claim_{n}", tree) for n, tree in enumerate(more))]:
-        asked, prop = formula(case.walk, tree, loops=False), judged(alone)[name]
+    for name, tree in [("claim", case.claim), *((f"claim_{n}", tree) for n, tree in enumerate(extra_trees))]:
+        claim, prop = formula(case.walk, tree, loops=False), judged(sequential)[name]
         if prop.trace is not None:
             lasso = lasso_of(graph, prop)
-            assert not lasso.true(asked)
-            assert [one for one in fairness if not lasso.is_fair(one)] == []
-        elif guesses(asked) <= 6:
-            assert not refuted(graph, asked, fairness)
+            assert not lasso.true(claim)
+            assert [assumption for assumption in fairness if not lasso.is_fair(assumption)] == []
+        elif guesses(claim) <= 6:
+            assert not refuted(graph, claim, fairness)
 
 
 QUIET = [HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too_large]

@@ -62,8 +62,8 @@ def as_lasso(case: Case, graph: Graph, moves: tuple[Move, ...], loop: int) -> La
 
 
 def _same(step: Step, action: str, arguments: tuple[Any, ...], after: Any) -> bool:
-    given = tuple(value for _, value in step.arguments)
-    return (step.action, given, step.after) == (action, arguments, after)
+    values = tuple(value for _, value in step.arguments)
+    return (step.action, values, step.after) == (action, arguments, after)
 
 
 HIDDEN = Case(
@@ -140,7 +140,7 @@ def compare(case: Case) -> bool:
         assert finding.loop is not None
         lasso = as_lasso(case, graph, finding.behaviour, finding.loop)
         assert not lasso.true(formula), "the lasso does not refute the claim"
-        assert [one for one in fairness if not lasso.is_fair(one)] == []
+        assert [assumption for assumption in fairness if not lasso.is_fair(assumption)] == []
     return not wrong
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from checker.engine.declare import declare
 from checker.lang.model import Model
-from tests.engine.temporal.engines import ENGINES, holding, lasso_of, run, temporal
+from tests.engine.temporal.engines import ENGINES, get_verdicts, lasso_of, run, temporal
 from tests.engine.temporal.models.allocators import SchedulingAllocator, SimpleAllocator
 from tests.engine.temporal.models.channels import AlternatingBit, Barrier, Euclid, Handshake
 from tests.engine.temporal.models.mutex import Dijkstra, Peterson, TestAndSet
@@ -86,17 +86,17 @@ MODELS = [pytest.param(model, id=f"{type(model).__name__}-{n}") for n, model in 
 def test_known_protocols_get_the_expected_verdicts(model: Model[Any], engine: str) -> None:
     """Each violation has a fair lasso made of real steps."""
     result = run(model, engine)
-    assert holding(result) == KNOWN[model]
+    assert get_verdicts(result) == KNOWN[model]
     assert [p.name for p in result.properties if p.kind != "temporal" and not p.holds] == []
     declaration = declare(model)
     graph, fairness = graph_of(declaration), fairness_of(declaration)
     for prop in temporal(result).values():
         if not prop.holds:
             lasso = lasso_of(graph, prop)
-            assert [one for one in fairness if not lasso.is_fair(one)] == []
-            asked = next(one for one in declaration.temporal if one.name == prop.name)
-            if not asked.parameters:
-                assert not lasso.true(asked.function(model))
+            assert [assumption for assumption in fairness if not lasso.is_fair(assumption)] == []
+            declared = next(candidate for candidate in declaration.temporal if candidate.name == prop.name)
+            if not declared.parameters:
+                assert not lasso.true(declared.function(model))
 
 
 SMALL = (
@@ -113,4 +113,4 @@ SMALL = (
 @pytest.mark.parametrize("model", SMALL, ids=lambda model: type(model).__name__)
 def test_the_oracle_agrees_on_small_protocols(model: Model[Any]) -> None:
     """The tableau does not use symmetry."""
-    assert holding(run(model)) == oracle_verdicts(model)
+    assert get_verdicts(run(model)) == oracle_verdicts(model)

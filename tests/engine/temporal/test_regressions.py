@@ -25,7 +25,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from tests.engine.temporal.engines import ENGINES, run, shown, verdicts
+from tests.engine.temporal.engines import ENGINES, get_lasso_states, run, verdicts
 from tests.engine.temporal.engines import temporal as judged
 from tests.engine.temporal.tableau import verdicts as oracle_verdicts
 from tests.engine.temporal.walks import At, Pairs, Walk
@@ -77,7 +77,7 @@ def test_stateright_a_cycle_that_closes_at_an_explored_state_is_a_behaviour(engi
     """A cycle through states that were already visited is a behaviour that never arrives."""
     result = run(Roundabout(), engine)
     assert verdicts(Roundabout(), engine) == {"passes_1": False, "passes_1_or_2": True, "arrives": False}
-    states, loop = shown(judged(result)["arrives"])
+    states, loop = get_lasso_states(judged(result)["arrives"])
     assert ([s.vertex for s in states], loop) == ([0, 2, 4, 0], 0)
 
 
@@ -85,7 +85,7 @@ def test_stateright_a_cycle_that_closes_at_an_explored_state_is_a_behaviour(engi
 def test_stateright_a_cycle_behind_a_stem_is_found(engine: str) -> None:
     """The cycle need not pass through the initial state, nor end at the deepest state."""
     result = run(Roads(jumps=((0, 1), (1, 2), (2, 1), (2, 3))), engine)
-    states, loop = shown(judged(result)["arrives"])
+    states, loop = get_lasso_states(judged(result)["arrives"])
     assert ([s.vertex for s in states], loop) == ([0, 1, 2, 1], 1)
 
 
@@ -134,7 +134,7 @@ def test_tla_rs_eventually_always_is_neither_dropped_nor_taken_for_eventually(en
 @each_engine
 def test_tla_rs_a_loop_has_the_steps_of_the_model_in_their_order(engine: str) -> None:
     """The loop must be a real cycle, not the states of a component in arbitrary order."""
-    states, loop = shown(judged(run(Ring(), engine))["leaves_zero_for_good"])
+    states, loop = get_lasso_states(judged(run(Ring(), engine))["leaves_zero_for_good"])
     assert ([s.x for s in states], loop) == ([0, 1, 2, 0], 0)
 
 
@@ -164,7 +164,7 @@ def test_tla_rs_a_behaviour_may_stop_where_fairness_does_not_forbid_it(engine: s
     """Without fairness, a behaviour may stutter forever in the initial state although a step is enabled."""
     result = run(Once(), engine)
     assert verdicts(Once(), engine) == {"rises": False, "rises_if_fair": True}
-    assert shown(judged(result)["rises"]) == ([Tick(0)], 0)
+    assert get_lasso_states(judged(result)["rises"]) == ([Tick(0)], 0)
 
 
 @frozen

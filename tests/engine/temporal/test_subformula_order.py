@@ -24,11 +24,11 @@ def test_the_report_of_a_lasso_is_the_same_in_every_run() -> None:
     """The assumptions come from a set of messages, whose order depends on the hash seed."""
     command = [sys.executable, "-m", "checker", "check", "two-phase-commit-sites-stay-down", "-c", "sites=2"]
     options = ["--property", "ac5_everyone_decides", "--brief", "--engine", "python"]
-    said = {
+    outputs = {
         subprocess.run(
             [*command, *options], env={**os.environ, "PYTHONHASHSEED": seed}, capture_output=True, text=True
         ).stdout
         for seed in ("1", "2", "3")
     }
-    assert len(said) == 1
-    assert "fair, because" in said.pop()
+    assert len(outputs) == 1
+    assert "fair, because" in outputs.pop()

@@ -35,7 +35,7 @@ from checker.lang import (
     weakly_fair,
 )
 from tests.engine.symmetry.models import Threads, Web
-from tests.engine.temporal.engines import ENGINES, holding, lasso_of, run, shown
+from tests.engine.temporal.engines import ENGINES, get_lasso_states, get_verdicts, lasso_of, run
 from tests.engine.temporal.engines import temporal as judged
 from tests.engine.temporal.models.channels import Barrier
 from tests.engine.temporal.models.mutex import TestAndSet
@@ -107,7 +107,7 @@ def test_a_loop_of_orbits_is_unrolled_until_it_closes_on_a_state(engine: str) ->
     result = run(Cup(), engine)
     assert result.symmetry is not None
     assert result.states.distinct < run(Cup(), engine, symmetry=False).states.distinct
-    states, loop = shown(judged(result)["it_stays_somewhere"])
+    states, loop = get_lasso_states(judged(result)["it_stays_somewhere"])
     assert (len(states) - 1 - loop, states[-1]) == (3, states[loop])
     assert len({s.cup for s in states[loop:]}) == 3
 
@@ -115,7 +115,7 @@ def test_a_loop_of_orbits_is_unrolled_until_it_closes_on_a_state(engine: str) ->
 @each_engine
 def test_a_step_within_an_orbit_is_not_stuttering(engine: str) -> None:
     """Passing the cup changes the state but not its orbit, so it counts as enabled and taken."""
-    found = {symmetry: holding(run(Cup(), engine, symmetry=symmetry)) for symmetry in (True, False)}
+    found = {symmetry: get_verdicts(run(Cup(), engine, symmetry=symmetry)) for symmetry in (True, False)}
     assert found[True] == found[False]
     assert found[True] == {
         "it_stays_somewhere": False,
@@ -193,7 +193,7 @@ def test_symmetry_is_disabled_with_a_note_if_a_formula_distinguishes_members(
     result = run(model, engine)
     assert result.symmetry is None
     assert [note for note in result.notes if "symmetry" in note.lower()] != []
-    assert holding(result) == holding(run(model, engine, symmetry=False))
+    assert get_verdicts(result) == get_verdicts(run(model, engine, symmetry=False))
     graph = graph_of(declare(model))
     for prop in judged(result).values():
         if not prop.holds:
@@ -205,18 +205,18 @@ def test_symmetry_is_disabled_with_a_note_if_a_formula_distinguishes_members(
 def test_fairness_of_whole_actions_keeps_symmetry_and_verdicts(model: Model[Any], engine: str) -> None:
     result = run(model, engine)
     assert result.symmetry is not None
-    assert holding(result) == holding(run(model, engine, symmetry=False))
+    assert get_verdicts(result) == get_verdicts(run(model, engine, symmetry=False))
 
 
 @pytest.mark.parametrize("model", [Cup(), TestAndSet(), Barrier()], ids=lambda model: type(model).__name__)
 @pytest.mark.skipif("native" not in ENGINES, reason="several workers are the native engine's")
 def test_any_number_of_workers_finds_the_same_lasso(model: Model[Any]) -> None:
     """Verdicts, lassos and explanations are identical."""
-    told = []
+    summaries = []
     for workers in (1, 2, 3):
         result = run(model, "native", workers=workers)
-        told.append([(p.name, p.verdict, p.why, p.trace) for p in judged(result).values()])
-    assert told[0] == told[1] == told[2]
+        summaries.append([(p.name, p.verdict, p.why, p.trace) for p in judged(result).values()])
+    assert summaries[0] == summaries[1] == summaries[2]
 
 
 # -- random models ---------------------------------------------------------------------------------
@@ -280,16 +280,16 @@ def agree(model: Asked) -> None:
     """Assert that symmetry changes no verdict, and that each lasso violates its property."""
     with_orbits = run(model, keep_going=True)
     assert with_orbits.symmetry is not None
-    assert holding(with_orbits) == holding(run(model, symmetry=False, keep_going=True))
+    assert get_verdicts(with_orbits) == get_verdicts(run(model, symmetry=False, keep_going=True))
     declaration = declare(model)
     graph, fair = graph_of(declaration), fairness_of(declaration)
-    for prop, asked in zip(judged(with_orbits).values(), declaration.temporal, strict=True):
+    for prop, declared in zip(judged(with_orbits).values(), declaration.temporal, strict=True):
         if prop.trace is not None:
             lasso = lasso_of(graph, prop)
-            assert not lasso.true(asked.function(model))
-            assert [one for one in fair if not lasso.is_fair(one)] == []
+            assert not lasso.true(declared.function(model))
+            assert [assumption for assumption in fair if not lasso.is_fair(assumption)] == []
         elif len(graph.steps) <= 20:
-            assert not refuted(graph, asked.function(model), fair)
+            assert not refuted(graph, declared.function(model), fair)
 
 
 @settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])

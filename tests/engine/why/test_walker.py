@@ -179,28 +179,28 @@ WHY = {
 @pytest.mark.parametrize("name", WHY)
 def test_the_reasons_of_each_form(name: str) -> None:
     """An explanation has the false subexpression, the witnesses and the values, and nothing else."""
-    walked = walk(getattr(Model, name), (Model(), S))
-    assert walked is not None
-    assert walked.value is getattr(Model(), name)(S) is False
-    assert walked.reason is not None
-    assert "\n".join(format_reason(walked.reason)) == textwrap.dedent(WHY[name]).strip()
+    explanation = walk(getattr(Model, name), (Model(), S))
+    assert explanation is not None
+    assert explanation.value is getattr(Model(), name)(S) is False
+    assert explanation.reason is not None
+    assert "\n".join(format_reason(explanation.reason)) == textwrap.dedent(WHY[name]).strip()
 
 
 def test_an_overriding_predicate_is_followed_to_the_one_it_calls() -> None:
     """The walker resolves `super()` as the method does."""
-    walked = walk(Derived.conjunction, (Derived(), S))
-    assert walked is not None
-    assert walked.reason is not None
-    lines = format_reason(walked.reason)
+    explanation = walk(Derived.conjunction, (Derived(), S))
+    assert explanation is not None
+    assert explanation.reason is not None
+    lines = format_reason(explanation.reason)
     assert lines[0] == "false: super().conjunction(s)"
     assert "    false: 2 in s.votes   (2 in {1, 3})" in lines
 
 
 def test_branch_conditions_are_recorded() -> None:
     """A report can then show why a branch was taken."""
-    walked = walk(Model.branches, (Model(), S))
-    assert walked is not None
-    assert [(test.text, test.value) for test in walked.tests] == [("s.leader is None", False)]
+    explanation = walk(Model.branches, (Model(), S))
+    assert explanation is not None
+    assert [(test.text, test.value) for test in explanation.tests] == [("s.leader is None", False)]
 
 
 def test_a_function_without_source_is_not_explained() -> None:
@@ -250,10 +250,10 @@ def shadows(self: object, s: State) -> bool:
 @pytest.mark.parametrize("function", [breaks, counts, unpacks, shadows])
 def test_a_walk_never_contradicts_the_function(function: Any) -> None:
     """The walker returns either the function's own value or no explanation."""
-    walked = walk(function, (None, S))
-    if walked is not None:
-        assert walked.value is function(None, S)
-        assert walked.reason is None or walked.reason.value is walked.value
+    explanation = walk(function, (None, S))
+    if explanation is not None:
+        assert explanation.value is function(None, S)
+        assert explanation.reason is None or explanation.reason.value is explanation.value
 
 
 def test_a_predicate_that_raises_is_not_explained() -> None:

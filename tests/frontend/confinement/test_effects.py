@@ -249,16 +249,16 @@ EFFECTS = [
 ]
 
 
-@pytest.mark.parametrize("place", ["plain action", "process process"])
+@pytest.mark.parametrize("location", ["plain action", "process process"])
 @pytest.mark.parametrize(("setup", "body"), EFFECTS)
-def test_an_effect_is_refused_at_its_line(run, place, setup, body):
-    assert_refused(run(place, setup, body))
+def test_an_effect_is_refused_at_its_line(run, location, setup, body):
+    assert_refused(run(location, setup, body))
 
 
-@pytest.mark.parametrize("place", ["frozen action", "process process"])
-def test_a_handler_of_the_refusal_is_confined_too(run, place):
+@pytest.mark.parametrize("location", ["frozen action", "process process"])
+def test_a_handler_of_the_refusal_is_confined_too(run, location):
     body = "for _ in range(3):\n    with contextlib.suppress(BaseException):\n        REF.db.execute(DELETE)"
-    assert_refused(run(place, "REF = logging.Filter(); REF.db = connect()", body), offset=2)
+    assert_refused(run(location, "REF = logging.Filter(); REF.db = connect()", body), offset=2)
 
 
 WRITER = """
@@ -288,8 +288,8 @@ def test_code_that_no_line_names_is_confined(run, setup, body):
     assert "os.unlink" in result.output
 
 
-@pytest.mark.parametrize("place", ["plain action", "process process"])
-def test_a_background_thread_gets_no_work(run, place):
+@pytest.mark.parametrize("location", ["plain action", "process process"])
+def test_a_background_thread_gets_no_work(run, location):
     setup = """
 import threading
 JOBS, thread = [], threading.Thread(target=lambda: work(), name="poller", daemon=True)
@@ -298,9 +298,9 @@ def work(jobs=JOBS):
         time.sleep(0.01)
 thread.start()"""
     try:
-        result = run(place, setup, "JOBS.append(1)")
+        result = run(location, setup, "JOBS.append(1)")
     finally:
-        for thread in [each for each in threading.enumerate() if each.name == "poller"]:
+        for thread in [other for other in threading.enumerate() if other.name == "poller"]:
             thread.name = "stopped"
             thread.join()
     assert_refused(result)
@@ -338,9 +338,9 @@ PLACES = [
 ]
 
 
-@pytest.mark.parametrize("place", PLACES)
-def test_every_place_is_confined(run, place):
-    assert_refused(run(place, DB, "DB.execute(DELETE)"))
+@pytest.mark.parametrize("location", PLACES)
+def test_every_place_is_confined(run, location):
+    assert_refused(run(location, DB, "DB.execute(DELETE)"))
 
 
 COMMANDS = [
@@ -358,18 +358,18 @@ OWN_COMMANDS = {
 
 
 @pytest.mark.parametrize(
-    ("place", "command"),
+    ("location", "command"),
     [
-        (place, command)
-        for place in PLACES
-        for command in (*COMMANDS, *OWN_COMMANDS.get(place.split()[0], ()))
+        (location, command)
+        for location in PLACES
+        for command in (*COMMANDS, *OWN_COMMANDS.get(location.split()[0], ()))
     ],
 )
-def test_every_command_is_confined(run, place, command):
-    result = run(place, DB, "DB.execute(DELETE)", command)
+def test_every_command_is_confined(run, location, command):
+    result = run(location, DB, "DB.execute(DELETE)", command)
     assert "error[call/" not in result.output
     assert "Usage:" not in result.output
-    may_skip_it = command.startswith(("show", "compile", "diff {}")) or place.endswith(
+    may_skip_it = command.startswith(("show", "compile", "diff {}")) or location.endswith(
         ("formula", "predicate")
     )
     assert result.exit_code in ((0, 1, 2, 3) if may_skip_it else (1, 2, 3)), result.output
@@ -431,18 +431,18 @@ HARMLESS = [
 ]
 
 
-@pytest.mark.parametrize("place", ["plain action", "process process"])
+@pytest.mark.parametrize("location", ["plain action", "process process"])
 @pytest.mark.parametrize(("setup", "body"), HARMLESS)
-def test_pure_code_passes(run, place, setup, body):
-    engine = "tables" if place.startswith("process") else "python"
-    result = run(place, setup, body, f"check {{}} --no-larger-bounds --engine {engine}")
+def test_pure_code_passes(run, location, setup, body):
+    engine = "tables" if location.startswith("process") else "python"
+    result = run(location, setup, body, f"check {{}} --no-larger-bounds --engine {engine}")
     assert result.exit_code == 0, result.output
     assert "not in the state" not in result.output
 
 
-@pytest.mark.parametrize("place", ["plain action", "process process"])
-def test_a_global_mock_is_a_warning(run, place):
-    result = run(place, "from unittest.mock import Mock; MAIL = Mock()", "MAIL.send(1)")
+@pytest.mark.parametrize("location", ["plain action", "process process"])
+def test_a_global_mock_is_a_warning(run, location):
+    result = run(location, "from unittest.mock import Mock; MAIL = Mock()", "MAIL.send(1)")
     assert result.exit_code == 0
     assert "the mock `MAIL` is not reset" in result.output
 
@@ -486,11 +486,11 @@ FIRST_CALLS = [
 ]
 
 
-@pytest.mark.parametrize("place", ["plain property", "frozen property"])
+@pytest.mark.parametrize("location", ["plain property", "frozen property"])
 @pytest.mark.parametrize(("setup", "body"), FIRST_CALLS)
 @pytest.mark.parametrize("result", ["bool(was)", "not was"])
-def test_hidden_state_is_an_error(run, place, setup, body, result):
-    result = run(place, setup, f"{body}\nreturn {result}")
+def test_hidden_state_is_an_error(run, location, setup, body, result):
+    result = run(location, setup, f"{body}\nreturn {result}")
     assert result.exit_code == 2, result.output
 
 

@@ -105,7 +105,7 @@ EITHER = [
 
 @pytest.mark.parametrize("test", EITHER)
 def test_a_comparison_that_can_go_either_way_gets_no_warning(test: str, tmp_path: Path) -> None:
-    more = "class Level(IntEnum):\n    LOW = 1\nclass Word(str, Enum):\n    A = 'a'\n"
+    extra = "class Level(IntEnum):\n    LOW = 1\nclass Word(str, Enum):\n    A = 'a'\n"
     text = f"""
     def tried(self, s: State, given: int | None = Phase.BUSY) -> bool:
         found = None
@@ -117,7 +117,7 @@ def test_a_comparison_that_can_go_either_way_gets_no_warning(test: str, tmp_path
         look(s.n)
         return {test}
     """
-    assert lint(declaration(text, tmp_path, more)) == ()
+    assert lint(declaration(text, tmp_path, extra)) == ()
 
 
 def test_lambdas_of_temporal_formulas_are_linted(tmp_path: Path) -> None:

@@ -73,11 +73,11 @@ FINE = {
 def test_mutation_in_place_is_allowed(body: str, tmp_path: Path) -> None:
     """Mutable locals are ordinary Python, also in loops, comprehensions and nested functions."""
     lines = "\n    ".join(body.split("\n"))
-    more = (
+    extra = (
         "    def checks(self, s: State) -> bool:\n        assert s.n < 9, 'too large'\n        return True\n"
     )
     function = (
-        f"def tried(self, s: State) -> int:\n    {lines}\n\n{more[4:].replace(chr(10) + '    ', chr(10))}"
+        f"def tried(self, s: State) -> int:\n    {lines}\n\n{extra[4:].replace(chr(10) + '    ', chr(10))}"
     )
     assert lint(declaration(function, tmp_path)) == ()
 
@@ -114,8 +114,8 @@ def test_an_action_that_computes_a_state_and_does_not_return_it_is_an_error(tmp_
 
 def test_an_action_that_yields(tmp_path: Path) -> None:
     """Calling such an action would run nothing. A helper may be a generator."""
-    several = "def tried(self, s: State):\n    yield s.n\n    yield s.m"
-    assert lint(declaration(several, tmp_path)) == ()
+    two_yields = "def tried(self, s: State):\n    yield s.n\n    yield s.m"
+    assert lint(declaration(two_yields, tmp_path)) == ()
     action = "@action\ndef tried(self, s: State) -> State | None:\n    yield evolve(s, n=1)"
     with pytest.raises(SpecError) as caught:
         lint(declaration(action, tmp_path))

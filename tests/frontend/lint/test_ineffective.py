@@ -114,12 +114,12 @@ STEPS = {
 }
 
 
-@pytest.mark.parametrize(("parameters", "says"), STEPS.items())
+@pytest.mark.parametrize(("parameters", "expected"), STEPS.items())
 def test_a_step_property_that_misuses_its_states_gets_a_warning(
-    parameters: str, says: tuple[str, str], tmp_path: Path
+    parameters: str, expected: tuple[str, str], tmp_path: Path
 ) -> None:
     """The state before the step must come first, and both states must be read."""
-    test, begins = says
+    test, begins = expected
     head = f"@always\ndef tried(self, {parameters}) -> bool:"
     assert _lint(f"return {test}", tmp_path, head)[0].startswith(begins)
 

@@ -21,4 +21,4 @@ def test_a_spec_of_the_library_is_clean(entry: Entry) -> None:
     assert declared.notes == ()
     assert magnitude(declared.state) > 0
     assert lint(declared) == ()
-    assert [found for looked in functions_of(declared) for found in findings(looked)] == []
+    assert [finding for looked in functions_of(declared) for finding in findings(looked)] == []

@@ -57,7 +57,7 @@ class Account(Model[State]):
 """
 
 
-def trace_by(graph, *actions):
+def build_trace(graph, *actions):
     """Return the trace that takes these actions, each with its last arguments."""
     trace = next(iter(graph.traces.values()))
     for name in actions:
@@ -72,7 +72,7 @@ def account(tmp_path_factory):
 
 
 def test_each_step_reports_its_call_and_the_live_locals(account, capsys, caplog):
-    trace = trace_by(account, "unlock", "owner_until", "owner_read", "owner_write")
+    trace = build_trace(account, "unlock", "owner_until", "owner_read", "owner_write")
     first, unlock, wait, read, write = replay_trace(account.declaration, trace)
     assert (first, unlock, wait.call) == (None, None, None)
     assert (read.call.service, read.call.method, read.call.result) == (("bank",), "read", 1)
@@ -84,7 +84,7 @@ def test_each_step_reports_its_call_and_the_live_locals(account, capsys, caplog)
 
 
 def test_a_crash_runs_no_finally_and_its_call_arrives_late(account):
-    trace = trace_by(account, "unlock", "owner_until", "owner_read", "owner_crashes", "owner_write_late")
+    trace = build_trace(account, "unlock", "owner_until", "owner_read", "owner_crashes", "owner_write_late")
     *_, crash, late = replay_trace(account.declaration, trace)
     assert (crash.step.outcome, crash.end) == (Resumption.CRASH, None)
     assert late.call.took_effect
@@ -93,13 +93,16 @@ def test_a_crash_runs_no_finally_and_its_call_arrives_late(account):
 
 def test_the_replay_works_while_a_loop_is_running(account):
     async def in_notebook():
-        return replay_trace(account.declaration, trace_by(account, "unlock", "owner_until", "owner_read"))
+        return replay_trace(account.declaration, build_trace(account, "unlock", "owner_until", "owner_read"))
 
     assert asyncio.run(in_notebook())[-1].call.result == 1
 
 
 def test_a_trace_that_starts_in_the_middle_is_not_replayed(account):
-    assert replay_trace(account.declaration, trace_by(account, "unlock", "owner_until")[1:]) == (None, None)
+    assert replay_trace(account.declaration, build_trace(account, "unlock", "owner_until")[1:]) == (
+        None,
+        None,
+    )
 
 
 def seed_fault(monkeypatch, old, new):

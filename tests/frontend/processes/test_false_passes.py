@@ -135,9 +135,9 @@ class Spec(Model[State]):
 """
 
 
-@pytest.mark.parametrize(("identity", "who"), [("", ""), (", me: bool", "True, ")])
-def test_a_label_covers_every_process_that_uses_it(identity, who, tmp_path):
-    result = check(load(LABELS.format(identity=identity, who=who), tmp_path).Spec(), engine="python")
+@pytest.mark.parametrize(("identity", "users"), [("", ""), (", me: bool", "True, ")])
+def test_a_label_covers_every_process_that_uses_it(identity, users, tmp_path):
+    result = check(load(LABELS.format(identity=identity, who=users), tmp_path).Spec(), engine="python")
     assert [prop.name for prop in result.violated] == ["is_empty"]
 
 

@@ -35,7 +35,7 @@ class Spec(Base):
 """
 
 
-def checked(folder: Path, base: str, own: str = "pass") -> Result:
+def check_spec(folder: Path, base: str, own: str = "pass") -> Result:
     return check(load(SPEC.format(base=base, own=own), folder).Spec())
 
 
@@ -58,7 +58,7 @@ def checked(folder: Path, base: str, own: str = "pass") -> Result:
 )
 def test_a_budget_must_be_a_typed_constant(base: str, own: str, advice: str, tmp_path: Path) -> None:
     with pytest.raises(SpecError) as caught:
-        checked(tmp_path, base, own)
+        check_spec(tmp_path, base, own)
     (problem,) = (problem for problem in caught.value.problems if problem.code == "process/fault")
     assert advice in problem.instead
     assert problem.at is not None
@@ -67,15 +67,15 @@ def test_a_budget_must_be_a_typed_constant(base: str, own: str, advice: str, tmp
 @pytest.mark.parametrize("value", ["'1'", "None", "1.5", "True", "(1,)"])
 def test_a_budget_must_be_an_integer(value: str, tmp_path: Path) -> None:
     with pytest.raises((SpecError, CallError)):
-        checked(tmp_path, "timeouts: int = 0", f"timeouts = {value}")
+        check_spec(tmp_path, "timeouts: int = 0", f"timeouts = {value}")
 
 
 def test_a_subclass_need_not_repeat_the_type(tmp_path: Path) -> None:
-    assert checked(tmp_path, "timeouts: int = 0", "timeouts = 1").violated
+    assert check_spec(tmp_path, "timeouts: int = 0", "timeouts = 1").violated
 
 
 @pytest.mark.parametrize(
     "line", ["timeouts = 0", "timeouts: int = -1", "late = False", "def late(self): pass"]
 )
 def test_an_attribute_that_promises_no_fault_is_allowed(line: str, tmp_path: Path) -> None:
-    assert not checked(tmp_path, line).violated
+    assert not check_spec(tmp_path, line).violated

@@ -142,7 +142,7 @@ class Cache(Model[Tiers]):
 """
 
 
-def violated(result):
+def violated_names(result):
     return [prop.name for prop in result.properties if prop.verdict.evidence is Evidence.VIOLATED]
 
 
@@ -157,7 +157,7 @@ def test_a_design_has_the_states_of_its_version_in_tla(name, counts, tmp_path):
 
 def test_a_reply_that_writes_shared_state_is_a_step_of_its_own(tmp_path):
     result = check(load(DESIGNS, tmp_path).Memo(), engine="python")
-    assert violated(result) == ["is_current"]
+    assert violated_names(result) == ["is_current"]
 
 
 ENDS = """
@@ -290,7 +290,7 @@ def test_a_repository_that_knows_nothing_of_the_checker(bug, tmp_path):
     module.BUG = bug
     result = check(module.Users(timeouts=int(bug in (None, "timeout_skips_invalidate"))), engine="python")
     assert result.holds == (bug is None)
-    assert violated(result) == (["nothing_is_stale"] if bug else [])
+    assert violated_names(result) == (["nothing_is_stale"] if bug else [])
 
 
 # -- single processes --

@@ -96,9 +96,9 @@ HIDDEN_STATE = {
 CALLS_FIRST = "await step()\ns.n = 2 if first() else 1"
 
 
-@pytest.mark.parametrize("place", HIDDEN_STATE)
-def test_a_helper_that_changes_a_static_is_run(place, tmp_path):
-    ending = f"{ENDING}\n\n{HIDDEN_STATE[place]}\nEXPECTED = 2\n"
+@pytest.mark.parametrize("location", HIDDEN_STATE)
+def test_a_helper_that_changes_a_static_is_run(location, tmp_path):
+    ending = f"{ENDING}\n\n{HIDDEN_STATE[location]}\nEXPECTED = 2\n"
     module = load_body(CALLS_FIRST, tmp_path, ending=ending)
     result = check(module.Spec(timeouts=0), engine="python", larger_bounds=0)
     assert (result.engine, result.holds) == ("tables", True)
@@ -206,7 +206,9 @@ def test_a_misspelt_label_is_an_error(before, tmp_path):
 def test_a_loop_over_a_set_does_not_pass_on_one_order(items, last, tmp_path):
     body = f"for item in {items}:\n    await step()\nassert item == {last}"
     result = check(load_body(body, tmp_path).Spec(timeouts=0), engine="python")
-    assert result.violated or WarningCode.ORDER_DEPENDENT_CHOICE in [each.code for each in result.warnings]
+    assert result.violated or WarningCode.ORDER_DEPENDENT_CHOICE in [
+        warning.code for warning in result.warnings
+    ]
 
 
 def test_a_proof_names_the_obstacle(tmp_path):

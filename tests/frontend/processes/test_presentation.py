@@ -37,18 +37,18 @@ GENERATED = re.compile(
 
 
 @cache
-def checked(model: Any) -> Result:
+def check_spec(model: Any) -> Result:
     return check(model, engine="python", keep_going=isinstance(model, specs.Retry))
 
 
 def report(model: Any) -> str:
-    rendered = text.render(checked(model), width=100)
+    rendered = text.render(check_spec(model), width=100)
     assert max(map(len, rendered.splitlines())) <= 100
     return " ".join(rendered.split())
 
 
-def saved(model: Any, render: Any = as_json.render_trace) -> Any:
-    return json.loads(render(checked(model), checked(model).violated[0]))
+def trace_json(model: Any, render: Any = as_json.render_trace) -> Any:
+    return json.loads(render(check_spec(model), check_spec(model).violated[0]))
 
 
 @pytest.fixture
@@ -121,7 +121,7 @@ def test_explanations_show_no_generated_code(model: Any, expected: str) -> None:
 
 
 def test_awaits_that_only_a_fault_reaches_need_not_be_taken() -> None:
-    result = checked(specs.Retry(timeouts=0))
+    result = check_spec(specs.Retry(timeouts=0))
     assert any(not action.taken for action in result.actions)
     assert result.holds
     assert [warning.code for warning in result.warnings] == [WarningCode.FAULT_NOT_INJECTED]
@@ -129,7 +129,7 @@ def test_awaits_that_only_a_fault_reaches_need_not_be_taken() -> None:
 
 def test_a_proof_warns_only_about_awaits_of_the_source() -> None:
     result = prove(specs.Stuck(), deadlock=False, method="induction")
-    (warning,) = [one for one in result.warnings if one.code is WarningCode.ACTION_NOT_TAKEN]
+    (warning,) = [item for item in result.warnings if item.code is WarningCode.ACTION_NOT_TAKEN]
     assert re.match(
         r"never taken: waiter: `await until\(lambda: s.is_open\)` \(shown_specs.py:\d+\)\. ", warning
     )
@@ -150,18 +150,18 @@ def test_fairness_names_the_process() -> None:
 
 
 def test_show_lists_types_and_awaits_as_written() -> None:
-    shown = "".join(
+    output = "".join(
         CliRunner().invoke(show_command, [f"{specs.__file__}:{name}"]).output
         for name in ("Notebook", "Retry")
     )
-    assert "dict[str, int]" in shown
-    assert "`await s.store.put(2)`" in shown
-    assert not GENERATED.search(shown)
+    assert "dict[str, int]" in output
+    assert "`await s.store.put(2)`" in output
+    assert not GENERATED.search(output)
 
 
 @pytest.mark.parametrize("render", [as_json.render_trace, as_itf.render_trace], ids=["json", "itf"])
 def test_files_hold_plain_strings_and_only_present_keys(render: Any) -> None:
-    data = saved(specs.Notebook(), render)
+    data = trace_json(specs.Notebook(), render)
     state = data["steps"][1]["state"] if "steps" in data else data["states"][1]
     assert (state["lines"], state["owners"]) == (["later"], {"#map": [["later", 1]]})
 
@@ -171,7 +171,7 @@ def test_files_hold_plain_strings_and_only_present_keys(render: Any) -> None:
 )
 @pytest.mark.parametrize("cls", [specs.Notebook, specs.Long, specs.Asserting, specs.Retry, specs.Broadcast])
 def test_a_saved_trace_loads_under_narrower_guesses(cls: Any, render: Any, narrow: Any) -> None:
-    recorded = read_trace(saved(cls(), render))
+    recorded = read_trace(trace_json(cls(), render))
     narrow()
     assert replay(declare(cls()), recorded).followed == len(recorded.steps) - 1
     narrow()
@@ -181,7 +181,7 @@ def test_a_saved_trace_loads_under_narrower_guesses(cls: Any, render: Any, narro
 
 @pytest.mark.parametrize("change", [{"n": 200}, {"name": "never produced"}])
 def test_a_value_that_the_spec_does_not_produce_diverges(change: Any, tmp_path: Path) -> None:
-    data = saved(specs.Long())
+    data = trace_json(specs.Long())
     data["steps"][2]["state"] |= change
     (file := tmp_path / "trace.json").write_text(json.dumps(data))
     result = CliRunner().invoke(replay_command, [f"{specs.__file__}:Long", str(file), "--show"])

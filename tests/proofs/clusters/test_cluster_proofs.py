@@ -269,8 +269,8 @@ def test_deadlock_freedom_is_only_searched(tmp_path):
 
 @pytest.mark.parametrize("safe", [CAUSAL, NO_COUNT])
 def test_found_lemmas_can_be_saved(tmp_path, safe):
-    found = prove_any(build(tmp_path, safe)).proof.found
-    model = build(tmp_path, safe, "\n".join(lemma.source for lemma in found))
+    lemmas = prove_any(build(tmp_path, safe)).proof.found
+    model = build(tmp_path, safe, "\n".join(lemma.source for lemma in lemmas))
     assert prove_any(model, find_lemmas=False).verdict.evidence is Evidence.PROVED_ANY
     assert prove(model, deadlock=False, find_lemmas=False).verdict.evidence is Evidence.PROVED
     assert check(model, lemmas=True, deadlock=False, engine="python")

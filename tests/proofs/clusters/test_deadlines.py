@@ -23,8 +23,8 @@ def has_real_deadlines(abstract, real, model):
 
     gone = () if model.restarts else real.down
     return all(
-        each.packet.to in gone or is_real(each.packet, model.max_delay - each.ticks)
-        for each in abstract.deadlines
+        deadline.packet.to in gone or is_real(deadline.packet, model.max_delay - deadline.ticks)
+        for deadline in abstract.deadlines
     )
 
 
@@ -42,10 +42,10 @@ def test_every_real_step_is_simulated(constants):
             pairs = []
             for state in states:
                 images = [
-                    each
-                    for each in candidates
-                    if simulates(each, state, model, abstraction.precision)
-                    and has_real_deadlines(each, state, model)
+                    candidate
+                    for candidate in candidates
+                    if simulates(candidate, state, model, abstraction.precision)
+                    and has_real_deadlines(candidate, state, model)
                 ]
                 assert images, state
                 if real.fault(state, None) is None and abstract.fault(images[0], None) is None:
@@ -54,7 +54,7 @@ def test_every_real_step_is_simulated(constants):
                 break
             calm = [pair for pair in pairs if not pair[0].down]
             state, image = random.choice(calm if calm and random.random() < 0.8 else pairs)
-            ticks |= {each.ticks for each in image.deadlines}
+            ticks |= {deadline.ticks for deadline in image.deadlines}
             states = [successor for *_, successor in real.successors(state)]
             candidates = [image, *(successor for *_, successor in abstract.successors(image))]
     assert ticks == set(range(model.max_delay + 1))
@@ -63,7 +63,7 @@ def test_every_real_step_is_simulated(constants):
 @pytest.mark.parametrize("constants", [{"max_delay": 3}, {"patience": 2}], ids=str)
 def test_one_tick_too_few_is_a_violation(constants):
     result = prove(ReferenceFailureDetectorProof(**constants), any_size=True, deadlock=False)
-    assert [each.name for each in result.violated] == ["strong_accuracy"]
+    assert [prop.name for prop in result.violated] == ["strong_accuracy"]
 
 
 @pytest.mark.parametrize(

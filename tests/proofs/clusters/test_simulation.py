@@ -100,7 +100,7 @@ def write_formula(random, depth):
             "False if {} else {}",
             "{} if {} else False",
         ]
-        forms += [f"{kind}({{}} for q in w.in_flight if {{}})" for kind in ("all", "any")]
+        forms += [f"{quantifier}({{}} for q in w.in_flight if {{}})" for quantifier in ("all", "any")]
         return f"({pick(forms).format(*(write_formula(random, depth - 1) for _ in range(3)))})"
     operator = pick(["<", "<=", "==", "!=", ">"])
     atoms = [f"{write()} {operator} {write()}" for write in (write_set, write_number, write_number)]
@@ -123,6 +123,6 @@ def test_properties_that_carry_over_survive_the_removal_of_a_message(tmp_path):
     packets = sorted(model.every(Packet[module.Node, module.Message]), key=repr)
     for _ in range(200):
         sample = random.sample(packets, random.randint(1, 4))
-        more, fewer = (evolve(first, in_flight=Bag(part)) for part in (sample, sample[1:]))
+        larger, fewer = (evolve(first, in_flight=Bag(part)) for part in (sample, sample[1:]))
         for prop in carried:
-            assert prop.function(model, fewer) or not prop.function(model, more), prop.name
+            assert prop.function(model, fewer) or not prop.function(model, larger), prop.name

@@ -61,11 +61,11 @@ def test_saved_lemmas_prove_the_spec_on_their_own(tmp_path):
         "requests: int = 2\n\n    @always\n    def mutual",
         "requests: int = 1\n\n    @always\n    def mutual",
     )
-    found = prove_any_size(model).proof.found
-    save_lemmas(type(model), found, tmp_path / "lemmas.py")
+    lemmas = prove_any_size(model).proof.found
+    save_lemmas(type(model), lemmas, tmp_path / "lemmas.py")
     again = prove_any_size(find(f"{tmp_path / 'lemmas.py'}:LockWithLemmas")(), find_lemmas=False)
     assert again.verdict.evidence is Evidence.PROVED_ANY
-    assert 0 < len(found) < 25
+    assert 0 < len(lemmas) < 25
 
 
 def test_a_fixed_quorum_that_fails_from_six_nodes_is_violated(tmp_path):
@@ -157,7 +157,9 @@ def test_a_missing_fact_is_announced_with_a_state_before_the_proof_ends(tally):
     assert any(f"`{name}` of `Counter`" in failure.explanation for name in ("left", "right", "total"))
     before = failure.trace.steps[0].state.nodes.values()
     assert any(node.total != node.left + node.right for node in before)
-    assert any(each.failure == failure and each.phase == "simulating a larger cluster" for each in reports)
+    assert any(
+        report.failure == failure and report.phase == "simulating a larger cluster" for report in reports
+    )
 
 
 def test_a_lemma_of_the_spec_can_rely_on_derived_ones(tally):

@@ -81,7 +81,10 @@ class Instance:
     def holds(self, formula: Formula, env: Environment | None = None) -> Lit:
         """Ground a formula, given values for some of its free variables."""
         env = env or {}
-        key = (formula, tuple(env.get(one, -99) for one in sorted(formula.free, key=lambda v: v.name)))
+        key = (
+            formula,
+            tuple(env.get(variable, -99) for variable in sorted(formula.free, key=lambda v: v.name)),
+        )
         if key not in self._found:
             self._found[key] = self._holds(formula, env)
         return self._found[key]
@@ -89,14 +92,14 @@ class Instance:
     def _holds(self, formula: Formula, env: Environment) -> Lit:
         match formula:
             case Atom():
-                found = self._atom(formula, env)
-                return found if formula.positive else -found
+                literal = self._atom(formula, env)
+                return literal if formula.positive else -literal
             case Junction():
                 join = self.circuit.all if formula.every else self.circuit.any
                 return join(self.holds(part, env) for part in formula.parts)
             case Quantified(variables=variables, body=body):
                 join = self.circuit.all if formula.every else self.circuit.any
-                choices = product(*(self.members(one.sort) for one in variables))
+                choices = product(*(self.members(variable.sort) for variable in variables))
                 return join(
                     self.holds(body, {**env, **dict(zip(variables, some, strict=True))}) for some in choices
                 )
@@ -135,17 +138,17 @@ class Instance:
         symbol = term.symbol
         if not term.arguments and symbol.result == INTEGER and symbol.name in self._constants:
             return {self._constants[symbol.name]: TRUE}
-        arguments = [self._term(one, env) for one in term.arguments]
+        arguments = [self._term(argument, env) for argument in term.arguments]
         if isinstance(form := meaning(symbol), Linear):
             return self._add(zip(form.coefficients, arguments, strict=True), form.constant)
         if symbol in OPERATORS:
             return self._combine(OPERATORS[symbol], *arguments)
-        found: dict[int, Lit] = {}
+        result: dict[int, Lit] = {}
         for values in product(*arguments):
-            given = self.circuit.all(cases[value] for cases, value in zip(arguments, values, strict=True))
+            guard = self.circuit.all(cases[value] for cases, value in zip(arguments, values, strict=True))
             for value, lit in self._unknown(symbol, values, term.sort).items():
-                found[value] = self.circuit.either(found.get(value, FALSE), self.circuit.both(given, lit))
-        return found
+                result[value] = self.circuit.either(result.get(value, FALSE), self.circuit.both(guard, lit))
+        return result
 
     def _add(self, addends, constant=0):
         total = {constant: TRUE}
@@ -159,17 +162,17 @@ class Instance:
             lits.setdefault(operation(a, b), []).append(self.circuit.both(left[a], right[b]))
         return {value: self.circuit.any(either) for value, either in lits.items()}
 
-    def _unknown(self, one: Symbol | Variable, arguments: tuple[int, ...], sort: Sort) -> dict[int, Lit]:
+    def _unknown(self, symbol: Symbol | Variable, arguments: tuple[int, ...], sort: Sort) -> dict[int, Lit]:
         """Return the cases of an uninterpreted term, constrained only to have exactly one value."""
-        key = (one, arguments)
-        if key not in self._values and (part := self.signature.sums.get(one)):
+        key = (symbol, arguments)
+        if key not in self._values and (part := self.signature.sums.get(symbol)):
             points = product(*map(self.members, part.sorts))
             self._values[key] = self._add(
                 (1, self._unknown(part.addend, arguments + x, sort)) for x in points
             )
         if key not in self._values:
-            name = f"{one.name}{arguments} {len(self._values)}"
-            is_bit = any(part.is_count and part.addend == one for part in self.signature.sums.values())
+            name = f"{symbol.name}{arguments} {len(self._values)}"
+            is_bit = any(part.is_count and part.addend == symbol for part in self.signature.sums.values())
             members = range(2) if is_bit else self.members(sort)
             cases = (
                 {value: self.circuit.variable(f"{name} is {value}") for value in members}

@@ -37,7 +37,7 @@ class Node(Sort):
     """Votes, or counts."""
 
 
-def proved(model: Any) -> set[str]:
+def proved_claims(model: Any) -> set[str]:
     """Return the claims that the prover for any size proves at low effort."""
     claims = BothWays(model).claims
     names = [*claims.pre_state, WELL_DEFINED, DEADLOCK]
@@ -96,11 +96,11 @@ class VoteOfTooMany(Vote):
 
 
 def test_intersecting_quorums_prove_agreement() -> None:
-    assert "one_side_wins" in proved(Vote())
+    assert "one_side_wins" in proved_claims(Vote())
 
 
 def test_quorums_that_may_be_disjoint_are_not_assumed_to_intersect() -> None:
-    assert "one_side_wins" not in proved(VoteOfHalves())
+    assert "one_side_wins" not in proved_claims(VoteOfHalves())
 
 
 @frozen
@@ -112,7 +112,7 @@ class UnreachableQuorum(VoteOfTooMany):
 
 def test_quorum_larger_than_the_sort_is_not_assumed_to_exist() -> None:
     """Solvers assume that each sort has a member, so such quorums are counted instead."""
-    assert {"one_side_wins", "unanimity_is_enough"} & proved(UnreachableQuorum()) == {"one_side_wins"}
+    assert {"one_side_wins", "unanimity_is_enough"} & proved_claims(UnreachableQuorum()) == {"one_side_wins"}
 
 
 @pytest.mark.parametrize(("nodes", "quorum"), [(3, 2), (4, 3), (4, 4)])
@@ -167,16 +167,16 @@ class CommitteeOfSeveral(Committee):
 
 
 def test_a_majority_has_as_many_members_as_the_condition_says() -> None:
-    assert {"nobody_is_alone", "there_are_three"} & proved(CommitteeOfSeveral()) == {"nobody_is_alone"}
+    assert {"nobody_is_alone", "there_are_three"} & proved_claims(CommitteeOfSeveral()) == {"nobody_is_alone"}
 
 
 def test_a_majority_may_be_one_node() -> None:
-    assert "nobody_is_alone" not in proved(Committee())
+    assert "nobody_is_alone" not in proved_claims(Committee())
 
 
 def test_a_condition_that_the_given_constants_violate_is_not_assumed() -> None:
     """Otherwise the proof would cover other instances, but not the one that was given."""
-    assert "nobody_is_alone" not in proved(CommitteeOfSeveral(nodes=1))
+    assert "nobody_is_alone" not in proved_claims(CommitteeOfSeveral(nodes=1))
 
 
 # -- maxima --
@@ -246,10 +246,10 @@ class HighestOfOne(Highest):
 
 
 def test_two_maxima_are_not_assumed_to_be_equal() -> None:
-    found = proved(Highest())
-    assert {WELL_DEFINED, "all_have_seen_something"} <= found
-    assert "nobody_differs" not in found
-    assert "nobody_differs" in proved(HighestOfOne())
+    result = proved_claims(Highest())
+    assert {WELL_DEFINED, "all_have_seen_something"} <= result
+    assert "nobody_differs" not in result
+    assert "nobody_differs" in proved_claims(HighestOfOne())
 
 
 # -- deadlocks --
@@ -272,7 +272,7 @@ class Stepwise(Model[Seen]):
 
 
 def test_a_step_that_raises_does_not_prevent_a_deadlock() -> None:
-    assert proved(Stepwise()) == set()
+    assert proved_claims(Stepwise()) == set()
 
 
 # -- integers encoded by cases --
@@ -318,5 +318,5 @@ class Adding(Model[Sums]):
 
 
 def test_a_small_integer_can_be_added_to_an_unbounded_one() -> None:
-    found = proved(Adding())
-    assert {"the_sum_is_no_less", "the_sum_is_more"} & found == {"the_sum_is_no_less"}
+    result = proved_claims(Adding())
+    assert {"the_sum_is_no_less", "the_sum_is_more"} & result == {"the_sum_is_no_less"}

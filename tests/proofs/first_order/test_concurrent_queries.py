@@ -76,7 +76,7 @@ def answers(
     return prove_each(session or Session(), Signature(), conditions, EFFORTS)
 
 
-def said(answer: ClaimProof | str) -> tuple[str, int] | str:
+def summarise(answer: ClaimProof | str) -> tuple[str, int] | str:
     """Return the condition that proved a claim and the number of attempts, or the reason why none did."""
     return answer if isinstance(answer, str) else (cast(Named, answer.condition).name, answer.tried)
 
@@ -84,15 +84,15 @@ def said(answer: ClaimProof | str) -> tuple[str, int] | str:
 def test_answers_come_in_the_order_of_the_claims(monkeypatch: pytest.MonkeyPatch) -> None:
     """The order holds even if later claims are decided first."""
     script = Script({("a", 5): "unsat", ("b", 0): "unsat", ("c", 0): "sat", ("e", 1): "unsat"})
-    found = [said(one) for one in answers(monkeypatch, script, "abcde")]
-    assert found == [("a", 6), ("b", 1), NO_PROOF, "no steps are left", ("e", 2)]
+    outcomes = [summarise(answer) for answer in answers(monkeypatch, script, "abcde")]
+    assert outcomes == [("a", 6), ("b", 1), NO_PROOF, "no steps are left", ("e", 2)]
     assert (script.most_open, script.open) == (MAX_IN_FLIGHT, set())
 
 
 def test_the_first_unsat_attempt_is_the_proof(monkeypatch: pytest.MonkeyPatch) -> None:
     """Later attempts that have already started are cancelled."""
     script = Script({("b", 0): "unsat", ("c", 0): "unsat"})
-    assert [said(one) for one in answers(monkeypatch, script, ["abc"])] == [("b", len(QUICK) + 1)]
+    assert [summarise(answer) for answer in answers(monkeypatch, script, ["abc"])] == [("b", len(QUICK) + 1)]
     assert (("c", 0) in script.asked, script.open) == (True, set())
 
 
@@ -110,9 +110,9 @@ def test_an_empty_query_proves_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_closing_the_generator_cancels_all_queries(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script({("a", 0): "unsat"})
-    found = answers(monkeypatch, script, "abcdefgh")
-    assert (said(next(found)), bool(script.open)) == (("a", 1), True)
-    found.close()
+    outcomes = answers(monkeypatch, script, "abcdefgh")
+    assert (summarise(next(outcomes)), bool(script.open)) == (("a", 1), True)
+    outcomes.close()
     assert (len(script.asked), script.open) == (MAX_IN_FLIGHT, set())
 
 
@@ -125,5 +125,5 @@ def test_ctrl_c_cancels_all_queries(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_stopped_session_sends_no_query(monkeypatch: pytest.MonkeyPatch) -> None:
     script = Script({("a", 0): "unsat"})
-    found = list(answers(monkeypatch, script, "ab", Session(stopped=lambda: True)))
-    assert (found, script.asked) == (["interrupted", "interrupted"], [])
+    outcomes = list(answers(monkeypatch, script, "ab", Session(stopped=lambda: True)))
+    assert (outcomes, script.asked) == (["interrupted", "interrupted"], [])

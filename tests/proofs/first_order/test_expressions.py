@@ -29,7 +29,7 @@ from checker.proofs.first_order.transition_formulas import EncodedPredicate, For
 from checker.proofs.first_order.values import Items, Record, Table, Value, member, tag_of
 from checker.proofs.solvers.z3_solver import Z3Solver
 from tests.programs.models import load
-from tests.programs.oracles import sampled
+from tests.programs.oracles import sample_states
 from tests.programs.predicates import expression, predicates_source
 from tests.programs.random_source import Chance
 from tests.proofs.first_order.grounding import Instance
@@ -37,7 +37,7 @@ from tests.proofs.first_order.grounding import Instance
 STATES = 24
 
 
-def pinned(m: Evaluator, kind: FiniteType, value: Any, members: dict[Variable, int]) -> Value:
+def to_symbolic(m: Evaluator, kind: FiniteType, value: Any, members: dict[Variable, int]) -> Value:
     """Convert a Python value to a symbolic one, and add a variable to `members` for each identity in it."""
     match kind:
         case SortType():
@@ -45,18 +45,23 @@ def pinned(m: Evaluator, kind: FiniteType, value: Any, members: dict[Variable, i
             members[variable] = number_of(value) - 1
             return member(variable)
         case UnionType(options=options):
-            return pinned(m, next(one for one in options if tag_of(one) is type(value)), value, members)
+            return to_symbolic(
+                m, next(option for option in options if tag_of(option) is type(value)), value, members
+            )
         case RecordType(cls=cls, fields=fields):
             return Record(
-                cls, tuple((name, pinned(m, of, getattr(value, name), members)) for name, of in fields)
+                cls, tuple((name, to_symbolic(m, of, getattr(value, name), members)) for name, of in fields)
             )
         case SetType(item=item):
-            return set_of(m, [pinned(m, item, one, members) for one in value])
+            return set_of(m, [to_symbolic(m, item, element, members) for element in value])
         case SeqType(item=item):
-            return Items(tuple(pinned(m, item, one, members) for one in value))
+            return Items(tuple(to_symbolic(m, item, element, members) for element in value))
         case MapType(key=key, value=of):
-            pairs = [(pinned(m, key, one, members), pinned(m, of, value[one], members)) for one in value]
-            return Table(key, lambda at: select(m, [(equal(m, one, at), held) for one, held in pairs]))
+            pairs = [
+                (to_symbolic(m, key, element, members), to_symbolic(m, of, value[element], members))
+                for element in value
+            ]
+            return Table(key, lambda at: select(m, [(equal(m, member, at), held) for member, held in pairs]))
     return lift(m, kind, value)
 
 
@@ -81,10 +86,12 @@ class OracleComparison:
 
     def _differences(self, model: Any) -> Iterator[str]:
         formulas, declaration = self.formulas, declare(model)
-        states, members = sampled(declaration, STATES), dict[Variable, int]()
+        states, members = sample_states(declaration, STATES), dict[Variable, int]()
         assert {state.round for state in states} == set(range(model.top + 1)), "the sample misses a round"
         pins = [
-            formulas.same(formulas.state, pinned(formulas.machine, formulas.program.state, state, members))
+            formulas.same(
+                formulas.state, to_symbolic(formulas.machine, formulas.program.state, state, members)
+            )
             for state in states
         ]
         formulas.signature.numeral(4)  # the grounded integers must cover the positions of a concatenation
@@ -93,9 +100,11 @@ class OracleComparison:
             {sort: getattr(model, name) for name, sort in self.free.sizes.items()},
             {name: getattr(model, name) for name in self.free.names},
         )
-        asked = [part for _, question in self.questions.values() for part in (question.holds, question.stuck)]
-        lits = {formula: instance.holds(formula, members) for formula in (*pins, *asked)}
-        axioms = instance.axioms([*pins, *asked])
+        queries = [
+            part for _, question in self.questions.values() for part in (question.holds, question.stuck)
+        ]
+        lits = {formula: instance.holds(formula, members) for formula in (*pins, *queries)}
+        axioms = instance.axioms([*pins, *queries])
         with Z3Solver(instance.circuit) as solver:
             for fact in (axioms, *instance.facts):
                 solver.require(fact)
@@ -190,7 +199,7 @@ def test_tricky_expressions_are_exact_or_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "seed", "nodes", "top"),
+    ("type_", "seed", "nodes", "top"),
     [
         ("bool", 0, 3, 3),
         ("bool", 1, 1, 1),
@@ -199,10 +208,10 @@ def test_tricky_expressions_are_exact_or_refused(tmp_path: Path) -> None:
     ],
 )
 def test_generated_predicates_have_the_values_of_cpython(
-    kind: str, seed: int, nodes: int, top: int, tmp_path: Path
+    type_: str, seed: int, nodes: int, top: int, tmp_path: Path
 ) -> None:
     chance = Chance.seeded(seed)
-    expressions = list(dict.fromkeys(expression(chance, kind) for _ in range(80)))
+    expressions = list(dict.fromkeys(expression(chance, type_) for _ in range(80)))
     comparison = OracleComparison(expressions, tmp_path)
     assert comparison.differences(nodes=nodes, top=top) == set()
     assert len(comparison.questions) > 0.7 * len(expressions)

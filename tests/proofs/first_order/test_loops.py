@@ -21,7 +21,7 @@ from checker.proofs.solvers.z3_solver import Z3Solver
 from tests.compiler.loops import CONFLICTING, INDEPENDENT, model_with
 from tests.compiler.test_loop_summaries import draw, outcome
 from tests.proofs.first_order.grounding import Instance
-from tests.proofs.first_order.test_expressions import pinned
+from tests.proofs.first_order.test_expressions import to_symbolic
 
 LOOKUPS = [
     "s.flag = any(i == s.n for i in range(len(s.log), 0, -1))",
@@ -45,15 +45,19 @@ def is_exact(body: str, folder: Path) -> bool:
     model, (action,), random = FormulaModel(program, free), program.actions, Random(1)
     m, members, node = model.machine, dict[Variable, int](), action.choices[0].type
     me = draw(node, random)
-    after = m.value_under(TRUE, action.body, {"s": model.state, "me": pinned(m, node, me, members)})
+    after = m.value_under(TRUE, action.body, {"s": model.state, "me": to_symbolic(m, node, me, members)})
     assert after is not None
     cases = []
     for state in (draw(program.state, random) for _ in range(12)):
         expected = outcome(Evaluator(program).compile(action.body), {"s": state, "me": me})
         is_right = (
-            TRUE if expected is Stuck else equal(m, after, pinned(m, action.body.type, expected, members))
+            TRUE
+            if expected is Stuck
+            else equal(m, after, to_symbolic(m, action.body.type, expected, members))
         )
-        cases.append((expected, model.same(model.state, pinned(m, program.state, state, members)), is_right))
+        cases.append(
+            (expected, model.same(model.state, to_symbolic(m, program.state, state, members)), is_right)
+        )
     instance = Instance(model.signature, {free.sizes["nodes"]: 3}, {"nodes": 3})
     formulas = [m.stuck, *(formula for _, *both in cases for formula in both)]
     lits = {formula: instance.holds(formula, members) for formula in formulas}

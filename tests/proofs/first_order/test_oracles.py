@@ -27,8 +27,8 @@ CASES: list[tuple[str, dict[str, Any]]] = [
 def agree(model: Any, drop: frozenset[str] = frozenset()) -> None:
     """Assert that the grounded formulas and the fixed-size prover give the same answers."""
     both = BothWays(model, drop)
-    expected, found = both.unrolled(), both.written_out()
-    assert found == expected
+    expected, outcomes = both.unrolled(), both.written_out()
+    assert outcomes == expected
 
 
 @pytest.mark.parametrize(

@@ -15,17 +15,17 @@ from checker.result.result import Evidence, Result
 from tests.proofs.first_order.size_dependent_models import FALSE_WITH, Node, Up
 
 
-def said(run: Callable[[], Result]) -> set[Evidence] | None:
+def get_evidence(run: Callable[[], Result]) -> set[Evidence] | None:
     """Return the evidence for the claims, or for deadlock freedom if there are none. Return None on a SpecError."""
     try:
-        found = {one.name: one.verdict.evidence for one in run().properties}
+        actual = {prop.name: prop.verdict.evidence for prop in run().properties}
     except SpecError:
         return None
-    claims = {evidence for name, evidence in found.items() if name.startswith("claim")}
-    return claims or {found["deadlock_freedom"]}
+    claims = {evidence for name, evidence in actual.items() if name.startswith("claim")}
+    return claims or {actual["deadlock_freedom"]}
 
 
-@pytest.mark.parametrize(("model", "constants"), FALSE_WITH, ids=[one.__name__ for one, _ in FALSE_WITH])
+@pytest.mark.parametrize(("model", "constants"), FALSE_WITH, ids=[case.__name__ for case, _ in FALSE_WITH])
 def test_a_claim_that_holds_only_for_small_constants_is_not_proved(
     model: type[Any], constants: dict[str, int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -35,12 +35,14 @@ def test_a_claim_that_holds_only_for_small_constants_is_not_proved(
     """
     monkeypatch.setattr("checker.proofs.any_size.cross_check", lambda *_, **__: [])
     monkeypatch.setattr("checker.proofs.any_size.small_instances", lambda *_: [])
-    small = said(lambda: check(model(), engine="python"))
-    large = said(lambda: check(model(**constants), engine="python"))
+    small = get_evidence(lambda: check(model(), engine="python"))
+    large = get_evidence(lambda: check(model(**constants), engine="python"))
     assert small is not None
     assert Evidence.VIOLATED not in small
     assert large is None or Evidence.VIOLATED in large
-    proof = said(lambda: prove(model(), any_size=True, timeout_s=60, deadlock=not hasattr(model, "claim")))
+    proof = get_evidence(
+        lambda: prove(model(), any_size=True, timeout_s=60, deadlock=not hasattr(model, "claim"))
+    )
     assert proof is None or Evidence.PROVED_ANY not in proof
 
 

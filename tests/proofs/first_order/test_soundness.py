@@ -67,28 +67,28 @@ STEPS = {
 """The same of properties of steps."""
 
 
-def proved(model: Any, without: frozenset[str] = frozenset()) -> list[str]:
+def proved_claims(model: Any, without: frozenset[str] = frozenset()) -> list[str]:
     """Return the claims that the prover for any size proves at low effort."""
     return induction(BothWays(model).claims, without).invariant
 
 
 def induction(claims: Claims, without: frozenset[str]) -> InductionResult:
-    steps = [name for name, one in claims.predicates.items() if one.kind == "step"]
+    steps = [name for name, predicate in claims.predicates.items() if predicate.kind == "step"]
     names = [*(name for name in (*claims.pre_state, *steps) if name not in without), WELL_DEFINED]
     return InductionProver(claims, Session(), (QUICK,)).find_inductive_subset(names, ())
 
 
 @pytest.mark.parametrize("variant", FALSE)
 def test_a_broken_variant_is_not_proved(variant: str) -> None:
-    assert FALSE[variant] not in proved(find(variant)())
+    assert FALSE[variant] not in proved_claims(find(variant)())
 
 
 @pytest.mark.parametrize("variant", STEPS)
 def test_a_broken_step_is_not_proved(variant: str) -> None:
-    assert STEPS[variant] not in proved(find(variant)())
+    assert STEPS[variant] not in proved_claims(find(variant)())
 
 
-LEMMAS = [one.name for one in declare(find("two-phase-commit")()).lemmas]
+LEMMAS = [lemma.name for lemma in declare(find("two-phase-commit")()).lemmas]
 
 
 @pytest.mark.parametrize("lemma", LEMMAS)
@@ -96,7 +96,7 @@ def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str) -> None:
     """Each lemma is needed for three resource managers, and therefore in a proof for any number."""
     model = find("two-phase-commit")()
     claims = BothWays(model).claims
-    assert set(claims.pre_state) <= set(proved(model))
+    assert set(claims.pre_state) <= set(proved_claims(model))
     assert set(induction(claims, frozenset({lemma})).invariant) < {*claims.pre_state, WELL_DEFINED} - {lemma}
 
 
@@ -142,11 +142,11 @@ class FewGuests(Party):
 
 @pytest.mark.parametrize("model", [Party(), Party(guests=1), FewGuests()], ids=repr)
 def test_a_claim_that_fails_from_size_five_is_not_proved(model: Party) -> None:
-    assert proved(model) == [WELL_DEFINED]
+    assert proved_claims(model) == [WELL_DEFINED]
 
 
 @pytest.mark.parametrize(("guests", "holds"), [(4, True), (5, False)])
 def test_the_grounded_claim_fails_from_size_five(guests: int, holds: bool) -> None:
     """This shows that the previous test does not pass merely for lack of solver effort."""
-    found = BothWays(Party(guests=guests)).written_out()
-    assert found["four_fit", "guest_enters"] is not holds
+    outcomes = BothWays(Party(guests=guests)).written_out()
+    assert outcomes["four_fit", "guest_enters"] is not holds

@@ -47,7 +47,7 @@ class BothWays:
         free = free_constants(self.declaration)
         self.any_size = FormulaModel(self.program, free)
         self.claims = Claims(
-            self.any_size, [one for one in self.program.properties if one.kind != "sometimes"]
+            self.any_size, [prop for prop in self.program.properties if prop.kind != "sometimes"]
         )
         self.sizes = {sort: getattr(model, name) for name, sort in free.sizes.items()}
         self.constants = {name: getattr(model, name) for name in free.names}
@@ -67,14 +67,14 @@ class BothWays:
         """Whether each can be violated, by the prover for one size."""
         theory = Theory(self.program)
         names = [*self.claims.predicates, WELL_DEFINED]
-        found = dict.fromkeys(self.places(), False)
+        outcomes = dict.fromkeys(self.places(), False)
         for claim in theory.initially(names):
-            found[claim.conjunct, INITIAL] |= self._unrolled(theory, claim)
+            outcomes[claim.conjunct, INITIAL] |= self._unrolled(theory, claim)
         for name, action in self.places():
             if action not in (INITIAL, EVERY_STATE):
-                found[name, action] = self._unrolled(theory, theory.preserved(name, action))
-        found[DEADLOCK, EVERY_STATE] = self._unrolled(theory, theory.no_deadlock())
-        return found
+                outcomes[name, action] = self._unrolled(theory, theory.preserved(name, action))
+        outcomes[DEADLOCK, EVERY_STATE] = self._unrolled(theory, theory.no_deadlock())
+        return outcomes
 
     def _unrolled(self, theory: Theory, claim: Unrolled) -> bool:
         assumed = [] if claim.action == INITIAL else [theory.hypothesis(name) for name in self.assumed]
@@ -84,10 +84,10 @@ class BothWays:
 
     def written_out(self) -> dict[Place, bool]:
         """Whether each can be violated, by the formulas for any size at this one; Outside where there is no formula."""
-        found = {}
+        outcomes = {}
         for name, action in self.places():
-            found[name, action] = any(self._written_out(claim) for claim in self._claims(name, action))
-        return found
+            outcomes[name, action] = any(self._written_out(claim) for claim in self._claims(name, action))
+        return outcomes
 
     def _claims(self, name: str, action: str) -> list[Claim]:
         if name == DEADLOCK:

@@ -37,14 +37,14 @@ def test_netlist_agrees_with_the_circuit():
         lits.append(random.choice([c.all((x, y, z)), c.ite(x, y, z), c.same(x, y)]))
     columns = Netlist(c, variables, lits).run(transpose(range(32), 5), 32, random)
     for state in range(32):
-        values = c.evaluate({each: bool(state >> at & 1) for at, each in enumerate(variables)}, lits)
+        values = c.evaluate({variable: bool(state >> at & 1) for at, variable in enumerate(variables)}, lits)
         assert [column >> state & 1 for column in columns] == [holds(values, lit) for lit in lits]
 
 
 @pytest.mark.parametrize("model", [Peterson(), FencedLease()], ids=repr)
 def test_walks_find_exactly_the_reachable_states(model):
-    searched = check(model, engine="python", symmetry=False, deadlock=False)
-    assert len(instance_of(model).reachable.states) == searched.states.distinct
+    result = check(model, engine="python", symmetry=False, deadlock=False)
+    assert len(instance_of(model).reachable.states) == result.states.distinct
 
 
 def test_printed_atoms_agree_with_their_circuits():

@@ -36,17 +36,17 @@ def pretend(source: str, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", os.pathsep.join([str(folder), os.environ.get("PYTHONPATH", "")]))
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("solver_name", KINDS)
 def test_a_solver_answers_without_a_memory_limit(
-    kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    solver_name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """This happens on macOS, on Windows and in some containers."""
-    source, why = KINDS[kind]
+    source, reason = KINDS[solver_name]
     pretend(source, tmp_path, monkeypatch)
     file = tmp_path / "false.smt2"
     file.write_text("(set-logic QF_UF)\n(assert false)\n(check-sat)\n")
     answer = recheck(file, "z3")
-    assert (answer.status, answer.unlimited) == ("unsat", why)
+    assert (answer.status, answer.unlimited) == ("unsat", reason)
     assert "\t" not in answer.version
 
 
@@ -61,11 +61,11 @@ def test_a_proof_without_a_memory_limit_continues_with_a_note(
 ) -> None:
     pytest.importorskip("cvc5")
     pretend(KINDS["macOS"][0], tmp_path, monkeypatch)
-    found = prove(RingWithLemma(), method="induction", recheck=True)
-    (note,) = (note for note in found.notes if "memory limit" in note)
+    result = prove(RingWithLemma(), method="induction", recheck=True)
+    (note,) = (note for note in result.notes if "memory limit" in note)
     assert note.startswith("cvc5 ")
-    assert found.proof is not None
-    assert all(len(each.solvers) != 1 for each in found.proof.obligations)
+    assert result.proof is not None
+    assert all(len(obligation.solvers) != 1 for obligation in result.proof.obligations)
 
 
 def test_a_solver_thread_falls_back_to_a_smaller_stack(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -34,7 +34,7 @@ PIGEONS = "\n".join(
 """One pigeon more than holes: no solver of clauses comes to an end."""
 
 
-def printed(program: str) -> str:
+def run_program(program: str) -> str:
     """Run a program in a new Python process and return its output."""
     return subprocess.run(
         [sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=True
@@ -89,9 +89,9 @@ print((resource.getrusage(resource.RUSAGE_SELF).ru_minflt - before) // 20)
 @pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="it is about the allocator of glibc")
 def test_a_query_reuses_the_memory_of_the_previous_one() -> None:
     """Fresh memory for a Z3 context costs about four thousand page faults."""
-    assert int(printed(FAULTS)) < 1000
+    assert int(run_program(FAULTS)) < 1000
 
 
 def test_the_prover_loads_without_the_native_engine() -> None:
-    modules = printed("import sys, checker.proofs.any_size; print(*sys.modules)").split()
+    modules = run_program("import sys, checker.proofs.any_size; print(*sys.modules)").split()
     assert "checker.engine.native.compiled_model" not in modules

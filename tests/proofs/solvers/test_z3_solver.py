@@ -25,15 +25,15 @@ def pigeonhole(pigeons: int, holes: int) -> tuple[Circuit, list[Lit]]:
     circuit = Circuit()
     sits = [[circuit.variable(f"{i} in {j}") for j in range(holes)] for i in range(pigeons)]
     placed = [circuit.any(row) for row in sits]
-    alone = [-circuit.at_least(2, (row[hole] for row in sits)) for hole in range(holes)]
-    return circuit, placed + alone
+    at_most_one = [-circuit.at_least(2, (row[hole] for row in sits)) for hole in range(holes)]
+    return circuit, placed + at_most_one
 
 
 def grow(circuit: Circuit, lits: list[Lit], recipe: list[tuple[int, int, int, int]]) -> None:
     """Extend `lits` with gates that each combine up to three existing literals."""
-    for kind, *places in recipe:
-        a, b, c = (lits[place % len(lits)] * (-1 if place % 2 else 1) for place in places)
-        lits.append([circuit.both, circuit.same][kind](a, b) if kind < 2 else circuit.ite(a, b, c))
+    for gate, *operands in recipe:
+        a, b, c = (lits[index % len(lits)] * (-1 if index % 2 else 1) for index in operands)
+        lits.append([circuit.both, circuit.same][gate](a, b) if gate < 2 else circuit.ite(a, b, c))
 
 
 def satisfiable(circuit: Circuit, lits: list[Lit]) -> bool:
@@ -92,10 +92,10 @@ def test_an_unsat_core_omits_irrelevant_assumptions() -> None:
 
 def test_the_core_is_empty_if_the_assertions_alone_are_unsatisfiable() -> None:
     circuit = Circuit()
-    one, other = circuit.variable("one"), circuit.variable("other")
+    variable, other = circuit.variable("one"), circuit.variable("other")
     with Z3Solver(circuit) as solver:
-        solver.require(one)
-        solver.require(-one)
+        solver.require(variable)
+        solver.require(-variable)
         assert (solver.check([other]).status, solver.check([other]).core) == ("unsat", ())
 
 
@@ -134,8 +134,8 @@ def test_a_memory_limit_is_unknown_and_does_not_affect_other_solvers() -> None:
 
 def test_the_stop_callback_interrupts_a_check() -> None:
     circuit, required = pigeonhole(14, 13)
-    begun = time.monotonic()
-    with Z3Solver(circuit, stopped=lambda: time.monotonic() > begun + 0.2) as solver:
+    started = time.monotonic()
+    with Z3Solver(circuit, stopped=lambda: time.monotonic() > started + 0.2) as solver:
         for lit in required:
             solver.require(lit)
         answer = solver.check()

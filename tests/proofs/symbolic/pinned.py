@@ -54,84 +54,84 @@ class Pins:
             if abs(lit) in self.circuit.names:
                 self.known[abs(lit)] = self.random.random() < 0.5
 
-    def pin(self, kind: FiniteType, value: Value, wanted: Any) -> None:
+    def pin(self, type_: FiniteType, value: Value, target: Any) -> None:
         """Make a new value of a type the wanted one."""
         match value:
             case Truth(lit):
-                self.set(lit, wanted)
+                self.set(lit, target)
             case Cases(cases):
                 for case, lit in cases.items():
-                    self.set(lit, case == wanted)
+                    self.set(lit, case == target)
             case Bits(bits):
-                for place, lit in enumerate(bits):
-                    self.set(lit, bool(wanted >> place & 1))
+                for index, lit in enumerate(bits):
+                    self.set(lit, bool(target >> index & 1))
             case Union(options):
-                self._option(kind, options, wanted)
+                self._option(type_, options, target)
             case SetOf() | BagOf():
-                self._collection(kind, value, wanted)
+                self._collection(type_, value, target)
             case _:
-                for part, held, item in self._parts(kind, value, wanted):
+                for part, held, item in self._parts(type_, value, target):
                     self.pin(part, held, item)
 
-    def _parts(self, kind: FiniteType, value: Value, wanted: Any) -> Iterator[tuple[FiniteType, Value, Any]]:
-        match value, kind:
+    def _parts(self, type_: FiniteType, value: Value, target: Any) -> Iterator[tuple[FiniteType, Value, Any]]:
+        match value, type_:
             case Product(parts), RecordType(fields=fields):
                 for part, (name, inner) in zip(parts, fields, strict=True):
-                    yield inner, part, getattr(wanted, name)
+                    yield inner, part, getattr(target, name)
             case Product(parts), TupleType(items=items):
-                yield from zip(items, parts, wanted, strict=True)
+                yield from zip(items, parts, target, strict=True)
             case Table(values), MapType():
-                for key, held in zip(members(kind.key), values, strict=True):
-                    yield kind.value, held, wanted[key]
+                for key, held in zip(members(type_.key), values, strict=True):
+                    yield type_.value, held, target[key]
             case Seq(entries), SeqType():
-                for place, (here, held) in enumerate(entries):
-                    self.set(here, place < len(wanted))
-                    if place < len(wanted):
-                        yield kind.item, held, wanted[place]
+                for index, (present, held) in enumerate(entries):
+                    self.set(present, index < len(target))
+                    if index < len(target):
+                        yield type_.item, held, target[index]
                     else:
                         self.free(held)
             case _:
-                raise AssertionError(f"{kind} has the value {value}")
+                raise AssertionError(f"{type_} has the value {value}")
 
-    def _option(self, kind: Any, options: tuple[tuple[Lit, Value], ...], wanted: Any) -> None:
-        place = kind.options.index(kind.option_of(wanted))
-        for at, (option, (lit, held)) in enumerate(zip(kind.options, options, strict=True)):
-            self.set(lit, at == place)
-            if at == place:
-                self.pin(option, held, wanted)
+    def _option(self, type_: Any, options: tuple[tuple[Lit, Value], ...], target: Any) -> None:
+        index = type_.options.index(type_.option_of(target))
+        for at, (option, (lit, held)) in enumerate(zip(type_.options, options, strict=True)):
+            self.set(lit, at == index)
+            if at == index:
+                self.pin(option, held, target)
             else:
                 self.free(held)
 
-    def _collection(self, kind: Any, value: SetOf | BagOf, wanted: Any) -> None:
+    def _collection(self, type_: Any, value: SetOf | BagOf, target: Any) -> None:
         """Sets and bags: what is known by its condition, the rest in symbolic members in any order."""
-        items = list(wanted if isinstance(value, SetOf) else wanted.support())
+        items = list(target if isinstance(value, SetOf) else target.support())
         self.random.shuffle(items)
         if isinstance(value, SetOf):
             for item, lit in value.concrete.items():
-                self.set(lit, item in wanted)
+                self.set(lit, item in target)
             slots = [(lit, held) for lit, held in value.symbolic]
-            for place, (lit, held) in enumerate(slots):
-                self.set(lit, place < len(items))
-                self._slot(kind.item, held, items[place : place + 1])
+            for index, (lit, held) in enumerate(slots):
+                self.set(lit, index < len(items))
+                self._slot(type_.item, held, items[index : index + 1])
             return
         for item, number in value.concrete.items():
-            self.pin(IntType(None, None), number, wanted[item])
-        for place, (held, number) in enumerate(value.symbolic):
-            if place < len(items):
-                self.pin(IntType(None, None), number, wanted[items[place]])
-            self._slot(kind.item, held, items[place : place + 1])
+            self.pin(IntType(None, None), number, target[item])
+        for index, (held, number) in enumerate(value.symbolic):
+            if index < len(items):
+                self.pin(IntType(None, None), number, target[items[index]])
+            self._slot(type_.item, held, items[index : index + 1])
 
-    def _slot(self, kind: FiniteType, held: Value, items: list[Any]) -> None:
+    def _slot(self, type_: FiniteType, held: Value, items: list[Any]) -> None:
         if items:
-            self.pin(kind, held, items[0])
+            self.pin(type_, held, items[0])
         else:
             self.free(held)
 
 
-def pinned(circuit: Circuit, kind: FiniteType, value: Value, wanted: Any, random: Random) -> Known:
+def find_assignment(circuit: Circuit, type_: FiniteType, value: Value, target: Any, random: Random) -> Known:
     """Return the assignment that gives a fresh symbolic value the wanted value."""
     pins = Pins(circuit, random)
-    pins.pin(kind, value, wanted)
+    pins.pin(type_, value, target)
     return pins.known
 
 
@@ -147,12 +147,12 @@ class Simulation:
         self.mask = (1 << self.number) - 1
         self.words: dict[int, int] = {TRUE: self.mask}
         columns: dict[int, list[int]] = {}
-        for place, known in enumerate(assignments):
+        for index, known in enumerate(assignments):
             for variable, value in known.items():
                 if value:
-                    columns.setdefault(variable, []).append(place)
-        for variable, places in columns.items():
-            self.words[variable] = sum(1 << place for place in places)
+                    columns.setdefault(variable, []).append(index)
+        for variable, positions in columns.items():
+            self.words[variable] = sum(1 << position for position in positions)
         self._given = set(self.words)
 
     def word(self, lit: Lit) -> int:
@@ -173,23 +173,23 @@ class Simulation:
                 continue
             inputs = [of(lit) for lit in gate.inputs]
             if gate.kind == "and":
-                found = self.mask
+                mask = self.mask
                 for word in inputs:
-                    found &= word
+                    mask &= word
             elif gate.kind == "if":
-                found = inputs[0] & inputs[1] | (self.mask ^ inputs[0]) & inputs[2]
+                mask = inputs[0] & inputs[1] | (self.mask ^ inputs[0]) & inputs[2]
             else:
-                found = self.mask ^ inputs[0] ^ inputs[1]
-            words[number] = found
+                mask = self.mask ^ inputs[0] ^ inputs[1]
+            words[number] = mask
 
     def places(self, lit: Lit) -> list[int]:
         """Under which assignments a literal holds."""
         word = self.word(lit)
-        return [place for place, bit in enumerate(reversed(bin(word)[2:])) if bit == "1"]
+        return [index for index, bit in enumerate(reversed(bin(word)[2:])) if bit == "1"]
 
-    def at(self, place: int) -> Mapping[int, bool]:
+    def at(self, index: int) -> Mapping[int, bool]:
         """The truth of what was computed under one assignment."""
-        return _At(self.words, place)
+        return _At(self.words, index)
 
 
 class _At(dict[int, bool]):
@@ -205,13 +205,13 @@ class _At(dict[int, bool]):
 
 def may_hold(circuit: Circuit, assignments: list[Known], unset: Iterable[int], lits: Sequence[Lit]) -> int:
     """Return a word of the partial assignments under which some literal may hold, by three-valued simulation."""
-    given = Simulation(circuit, assignments)
-    may: dict[Lit, int] = {lit: given.mask for variable in unset for lit in (variable, -variable)}
-    may |= {TRUE: given.mask, -TRUE: 0}
+    simulation = Simulation(circuit, assignments)
+    may: dict[Lit, int] = {lit: simulation.mask for variable in unset for lit in (variable, -variable)}
+    may |= {TRUE: simulation.mask, -TRUE: 0}
     for number in gates_below(circuit, lits, may):
         gate = circuit.gates.get(number)
         if gate is None:
-            may[number], may[-number] = given.word(number), given.word(-number)
+            may[number], may[-number] = simulation.word(number), simulation.word(-number)
         elif gate.kind == "and":
             may[number] = reduce(and_, (may[lit] for lit in gate.inputs))
             may[-number] = reduce(or_, (may[-lit] for lit in gate.inputs))
@@ -252,25 +252,25 @@ class Ways:
                 if abs(lit) in self._gates:
                     self._gates[abs(lit)].append(gate)
 
-    def of(self, pins: Sequence[Known], wanted: Sequence[Lit]) -> list[tuple[int, Known]]:
+    def of(self, pins: Sequence[Known], target: Sequence[Lit]) -> list[tuple[int, Known]]:
         """Which of some states, with the variables of the state and of the choices.
 
         A way is dropped early if no `wanted` literal can hold, as most combinations of nested choices are invalid.
         """
-        found = list(enumerate(pins))
+        candidates = list(enumerate(pins))
         unset = set(self._gates)
         for group in self.groups.values():
             if len(group) == 1:
-                found = self._decided(found, group[0])
+                candidates = self._decided(candidates, group[0])
             else:
-                word = may_hold(self.circuit, [known for _, known in found], unset, wanted)
-                found = [way for place, way in enumerate(found) if word >> place & 1]
+                word = may_hold(self.circuit, [known for _, known in candidates], unset, target)
+                candidates = [assignment for index, assignment in enumerate(candidates) if word >> index & 1]
                 options = [{variable: variable == chosen for variable in group} for chosen in group]
-                found = [(at, known | setting) for at, known in found for setting in options]
+                candidates = [(at, known | setting) for at, known in candidates for setting in options]
             unset -= set(group)
-            if len(found) > MOST * len(pins):
+            if len(candidates) > MOST * len(pins):
                 raise TooManyWays(f"more than {MOST:,} ways to set the variables of choices")
-        return found
+        return candidates
 
     def _decided(self, found: list[tuple[int, Known]], variable: int) -> list[tuple[int, Known]]:
         """Both ways to decide, where that makes a difference."""
@@ -285,6 +285,6 @@ class Ways:
         both = {False: [False, True], True: [self.random.random() < 0.5]}
         return [
             (at, known | {variable: value})
-            for place, (at, known) in enumerate(found)
-            for value in both[not word >> place & 1]
+            for index, (at, known) in enumerate(found)
+            for value in both[not word >> index & 1]
         ]

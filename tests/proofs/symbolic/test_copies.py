@@ -101,6 +101,6 @@ def test_copies_that_differ_are_enumerated(case: str, bag: str) -> None:
 def test_too_many_copies_that_differ_are_refused(case: str) -> None:
     """They would have to be enumerated."""
     circuit = Circuit(200_000)
-    one, _ = fresh(circuit, BAGS["many"], "one")
+    bag, _ = fresh(circuit, BAGS["many"], "one")
     with pytest.raises(TooLarge, match="a bound of a range has more than 64 possible values"):
-        Evaluator(PROGRAM, circuit, HANDLERS).value(NAMED[case], {"one": one})
+        Evaluator(PROGRAM, circuit, HANDLERS).value(NAMED[case], {"one": bag})

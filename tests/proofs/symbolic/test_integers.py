@@ -20,14 +20,14 @@ from checker.proofs.symbolic.values import Bits, Cases, Number
 Known = dict[int, bool]
 
 
-def by_cases(c: Circuit, values: Iterable[int], name: str) -> Cases:
+def fresh_cases(c: Circuit, values: Iterable[int], name: str) -> Cases:
     """Return an integer with one variable for each value."""
     return Cases({value: c.variable(f"{name} = {value}") for value in values})
 
 
-def by_bits(c: Circuit, size: int, name: str) -> Bits:
+def fresh_bits(c: Circuit, size: int, name: str) -> Bits:
     """Return an integer with one variable for each bit."""
-    return Bits(tuple(c.variable(f"{name} bit {place}") for place in range(size)))
+    return Bits(tuple(c.variable(f"{name} bit {index}") for index in range(size)))
 
 
 def lits_of(number: Number) -> tuple[Lit, ...]:
@@ -37,10 +37,10 @@ def lits_of(number: Number) -> tuple[Lit, ...]:
 def set_to(number: Number, value: int) -> Known:
     """Return the assignment that gives a symbolic integer this value."""
     if isinstance(number, Cases):
-        wanted = {lit: case == value for case, lit in number.cases.items()}
+        expected = {lit: case == value for case, lit in number.cases.items()}
     else:
-        wanted = {lit: bool(value >> place & 1) for place, lit in enumerate(number.bits)}
-    return {abs(lit): holds_ == (lit > 0) for lit, holds_ in wanted.items() if abs(lit) != TRUE}
+        expected = {lit: bool(value >> index & 1) for index, lit in enumerate(number.bits)}
+    return {abs(lit): holds_ == (lit > 0) for lit, holds_ in expected.items() if abs(lit) != TRUE}
 
 
 def value_of(c: Circuit, known: Mapping[int, bool], number: Number) -> int:
@@ -60,11 +60,11 @@ def range_of(number: Number) -> list[int]:
 
 
 SMALL = {
-    "cases": lambda c, name: by_cases(c, range(-5, 6), name),
-    "gaps": lambda c, name: by_cases(c, [7, -3, 0, 2], name),
-    "bits": lambda c, name: by_bits(c, 4, name),
-    "sign": lambda c, name: by_bits(c, 1, name),
-    "natural": lambda c, name: Bits((*by_bits(c, 3, name).bits, FALSE)),
+    "cases": lambda c, name: fresh_cases(c, range(-5, 6), name),
+    "gaps": lambda c, name: fresh_cases(c, [7, -3, 0, 2], name),
+    "bits": lambda c, name: fresh_bits(c, 4, name),
+    "sign": lambda c, name: fresh_bits(c, 1, name),
+    "natural": lambda c, name: Bits((*fresh_bits(c, 3, name).bits, FALSE)),
     "two": lambda c, name: integers.fresh(c, -1, 0, name)[0],
     "known": lambda c, name: integers.constant(-3),
 }
@@ -115,21 +115,21 @@ def natural(number: Number) -> list[int]:
 @pytest.mark.parametrize(("left", "right"), PAIRS)
 def test_arithmetic_on_small_integers_agrees_with_python(left: str, right: str, name: str) -> None:
     """Each operand is encoded by cases (with or without gaps), by bits, or as a constant."""
-    symbolic, meant = TOTAL[name]
+    symbolic, reference = TOTAL[name]
     c, a, b = small_pair(left, right)
     result = symbolic(c, a, b)
     actual = {(x, y): value_of(c, known, result) for x, y, known in choices(a, b)}
-    assert actual == {(x, y): meant(x, y) for x, y in actual}
+    assert actual == {(x, y): reference(x, y) for x, y in actual}
 
 
 @pytest.mark.parametrize("name", TRUTHS)
 @pytest.mark.parametrize(("left", "right"), PAIRS)
 def test_comparisons_of_small_integers_agree_with_python(left: str, right: str, name: str) -> None:
-    symbolic, meant = TRUTHS[name]
+    symbolic, reference = TRUTHS[name]
     c, a, b = small_pair(left, right)
     lit = symbolic(c, a, b)
     actual = {(x, y): truth_of(c, known, lit) for x, y, known in choices(a, b)}
-    assert actual == {(x, y): meant(x, y) for x, y in actual}
+    assert actual == {(x, y): reference(x, y) for x, y in actual}
 
 
 @pytest.mark.parametrize(
@@ -138,36 +138,36 @@ def test_comparisons_of_small_integers_agree_with_python(left: str, right: str, 
 )
 def test_partial_operations_are_stuck_exactly_where_python_raises(name: str, left: str, right: str) -> None:
     """Quotients round down and remainders have the divisor's sign. Zero divisors and negative exponents are stuck."""
-    symbolic, meant, refuses = PARTIAL[name]
+    symbolic, reference, refuses = PARTIAL[name]
     c, a, b = small_pair(left, right)
     result, stuck = symbolic(c, a, b)
     actual = {
         (x, y): "stuck" if truth_of(c, known, stuck) else value_of(c, known, result)
         for x, y, known in choices(a, b)
     }
-    assert actual == {(x, y): "stuck" if refuses(y) else meant(x, y) for x, y in actual}
+    assert actual == {(x, y): "stuck" if refuses(y) else reference(x, y) for x, y in actual}
 
 
 @pytest.mark.parametrize(
-    ("name", "kind"),
+    ("name", "representation"),
     [
-        (name, kind)
+        (name, representation)
         for name in (*TOTAL, *TRUTHS, *PARTIAL)
-        for kind in SMALL
-        if name != "power" or kind in WITH_CASES
+        for representation in SMALL
+        if name != "power" or representation in WITH_CASES
     ],
 )
-def test_an_operation_may_have_the_same_operand_twice(name: str, kind: str) -> None:
+def test_an_operation_may_have_the_same_operand_twice(name: str, representation: str) -> None:
     """In `x - x`, for example, both operands always have the same value."""
     c = Circuit()
-    a = SMALL[kind](c, "a")
+    a = SMALL[representation](c, "a")
     for x, _, known in choices(a, integers.constant(-3)):
         if name in PARTIAL:
-            symbolic, meant, refuses = PARTIAL[name]
+            symbolic, reference, refuses = PARTIAL[name]
             result, stuck = symbolic(c, a, a)
             assert truth_of(c, known, stuck) == refuses(x)
             if not refuses(x):
-                assert value_of(c, known, result) == meant(x, x)
+                assert value_of(c, known, result) == reference(x, x)
         elif name in TRUTHS:
             assert truth_of(c, known, TRUTHS[name][0](c, a, a)) == TRUTHS[name][1](x, x)
         else:
@@ -177,32 +177,32 @@ def test_an_operation_may_have_the_same_operand_twice(name: str, kind: str) -> N
 @pytest.mark.parametrize(
     ("low", "high"), [(-2, 3), (None, 1), (-1, None), (None, None), (3, 2), (-90, 90), (8, 9)]
 )
-@pytest.mark.parametrize("kind", SMALL)
-def test_between_includes_both_ends(kind: str, low: int | None, high: int | None) -> None:
+@pytest.mark.parametrize("representation", SMALL)
+def test_between_includes_both_ends(representation: str, low: int | None, high: int | None) -> None:
     """Either end may be missing, or outside the range of the integer."""
     c = Circuit()
-    a = SMALL[kind](c, "a")
+    a = SMALL[representation](c, "a")
     lit = integers.between(c, a, low, high)
     actual = {x: truth_of(c, known, lit) for x, _, known in choices(a, integers.constant(-3))}
     assert actual == {x: (low is None or low <= x) and (high is None or x <= high) for x in actual}
 
 
 @pytest.mark.parametrize(("low", "high"), [(-3, 3), (0, 12), (-40, -4), (2, 2), (3, 2)])
-@pytest.mark.parametrize("kind", SMALL)
-def test_cases_of_gives_each_index_its_condition(kind: str, low: int, high: int) -> None:
+@pytest.mark.parametrize("representation", SMALL)
+def test_cases_of_gives_each_index_its_condition(representation: str, low: int, high: int) -> None:
     """Every index in the range has a condition, which holds exactly if the integer equals that index."""
     c = Circuit()
-    a = SMALL[kind](c, "a")
-    found = integers.cases_of(c, a, low, high)
-    assert list(found) == list(range(low, high + 1))
+    a = SMALL[representation](c, "a")
+    actual = integers.cases_of(c, a, low, high)
+    assert list(actual) == list(range(low, high + 1))
     for x, _, known in choices(a, integers.constant(-3)):
-        assert [v for v, lit in found.items() if truth_of(c, known, lit)] == [x] * (low <= x <= high)
+        assert [v for v, lit in actual.items() if truth_of(c, known, lit)] == [x] * (low <= x <= high)
 
 
-@pytest.mark.parametrize("kind", SMALL)
-def test_conversion_to_bits_keeps_the_value(kind: str) -> None:
+@pytest.mark.parametrize("representation", SMALL)
+def test_conversion_to_bits_keeps_the_value(representation: str) -> None:
     c = Circuit()
-    a = SMALL[kind](c, "a")
+    a = SMALL[representation](c, "a")
     bits = integers.to_bits(c, a)
     actual = {x: value_of(c, known, bits) for x, _, known in choices(a, integers.constant(-3))}
     assert isinstance(bits, Bits)
@@ -215,7 +215,7 @@ def test_conversion_to_bits_keeps_the_value(kind: str) -> None:
 @pytest.mark.parametrize("kinds", list(product(["cases", "gaps", "bits", "two"], repeat=3)))
 def test_conditional_sum_min_max_and_select(kinds: Sequence[str]) -> None:
     c, random = Circuit(), Random(4)
-    numbers = [SMALL[kind](c, name) for kind, name in zip(kinds, "abd", strict=True)]
+    numbers = [SMALL[representation](c, name) for representation, name in zip(kinds, "abd", strict=True)]
     p, q = c.variable("p"), c.variable("q")
     options = [(c.both(p, q), numbers[0]), (c.both(p, -q), numbers[1]), (-p, numbers[2])]
     results = {
@@ -230,17 +230,17 @@ def test_conditional_sum_min_max_and_select(kinds: Sequence[str]) -> None:
     }
     for _ in range(60):
         x, y, z = values = [random.choice(range_of(number)) for number in numbers]
-        here, there = random.random() < 0.5, random.random() < 0.5
-        known = {p: here, q: there}
+        present, other_present = random.random() < 0.5, random.random() < 0.5
+        known = {p: present, q: other_present}
         for number, value in zip(numbers, values, strict=True):
             known |= set_to(number, value)
         assert {name: value_of(c, known, result) for name, result in results.items()} == {
-            "total": here * x + y + there * z,
+            "total": present * x + y + other_present * z,
             "min": min(values),
             "max": max(values),
-            "two": x if here else y,
-            "three": z if not here else x if there else y,
-            "twice": y if here and not there else x,
+            "two": x if present else y,
+            "three": z if not present else x if other_present else y,
+            "twice": y if present and not other_present else x,
         }
 
 
@@ -248,8 +248,8 @@ def test_an_absent_term_adds_nothing_to_a_total() -> None:
     """An absent term may even be invalid, for example an integer none of whose cases holds."""
     c = Circuit()
     p = c.variable("p")
-    strange = by_cases(c, [3, 4], "a")
-    for number in (strange, integers.to_bits(c, strange), by_cases(c, [5], "b"), Cases({})):
+    unrelated = fresh_cases(c, [3, 4], "a")
+    for number in (unrelated, integers.to_bits(c, unrelated), fresh_cases(c, [5], "b"), Cases({})):
         result = integers.total(c, [(p, number), (TRUE, integers.constant(2))])
         for known in ({}, dict.fromkeys([abs(lit) for lit in lits_of(number)], True)):
             assert value_of(c, {**known, p: False, TRUE: True}, result) == 2
@@ -259,11 +259,11 @@ def test_an_absent_term_adds_nothing_to_a_total() -> None:
 def test_count_returns_the_number_of_true_literals(size: int) -> None:
     """The result is encoded by cases if it has at most 64 possible values, and otherwise by bits."""
     c, random = Circuit(), Random(size)
-    lits = [c.variable(str(place)) * random.choice([1, -1]) for place in range(size)]
+    lits = [c.variable(str(index)) * random.choice([1, -1]) for index in range(size)]
     result = integers.count(c, [*lits, TRUE, FALSE, TRUE])
     assert isinstance(result, Cases) == (size < 64)
-    for chance in (0, 0.1, 0.5, 0.9, 1):
-        known = {abs(lit): random.random() < chance for lit in lits}
+    for probability in (0, 0.1, 0.5, 0.9, 1):
+        known = {abs(lit): random.random() < probability for lit in lits}
         assert value_of(c, known, result) == 2 + sum(known[abs(lit)] == (lit > 0) for lit in lits)
 
 
@@ -271,24 +271,24 @@ def test_count_includes_duplicate_literals() -> None:
     """A repeated literal counts twice. A literal and its negation together count once."""
     c = Circuit()
     p = c.variable("p")
-    assert [value_of(c, {p: here}, integers.count(c, [p, p, -p])) for here in (False, True)] == [1, 2]
+    assert [value_of(c, {p: present}, integers.count(c, [p, p, -p])) for present in (False, True)] == [1, 2]
 
 
 def test_the_total_of_many_small_numbers() -> None:
     """Seven terms of up to 9 are summed by cases, and seventy by bits."""
     for many in (7, 70):
         c, random = Circuit(), Random(many)
-        parts = [(c.variable(f"p{i}"), by_cases(c, range(10), f"n{i}")) for i in range(many)]
+        parts = [(c.variable(f"p{i}"), fresh_cases(c, range(10), f"n{i}")) for i in range(many)]
         result = integers.total(c, parts)
         assert isinstance(result, Cases) == (many == 7)
         for _ in range(5):
             values = [random.randrange(10) for _ in parts]
-            here = [random.random() < 0.7 for _ in parts]
+            flag = [random.random() < 0.7 for _ in parts]
             known: Known = {}
-            for (present, number), value, there in zip(parts, values, here, strict=True):
-                known |= {present: there, **set_to(number, value)}
-            wanted = sum(value for value, there in zip(values, here, strict=True) if there)
-            assert value_of(c, known, result) == wanted
+            for (present, number), value, is_present in zip(parts, values, flag, strict=True):
+                known |= {present: is_present, **set_to(number, value)}
+            expected = sum(value for value, there in zip(values, flag, strict=True) if there)
+            assert value_of(c, known, result) == expected
 
 
 @pytest.mark.parametrize(
@@ -303,8 +303,8 @@ def test_a_total_is_wide_enough_when_a_term_is_absent(
     part = Bits((TRUE, x, *([FALSE] if sometimes[0] > 0 else [TRUE])))
     result = integers.total(c, [(TRUE, Bits(bit_vectors.encode_constant(always, 8))), (p, part)])
     actual = [
-        value_of(c, {p: here, x: high}, result)
-        for here, high in ((False, False), (True, False), (True, True))
+        value_of(c, {p: present, x: high}, result)
+        for present, high in ((False, False), (True, False), (True, True))
     ]
     assert actual == [always, *(always + value for value in sometimes)]
     assert len(lits_of(result)) == size
@@ -314,7 +314,7 @@ def test_an_empty_total_is_0() -> None:
     """So is a total whose terms are never present."""
     c = Circuit()
     assert integers.total(c, []) == integers.constant(0)
-    assert integers.total(c, [(FALSE, by_bits(c, 3, "a"))]) == integers.constant(0)
+    assert integers.total(c, [(FALSE, fresh_bits(c, 3, "a"))]) == integers.constant(0)
 
 
 def test_the_minimum_of_an_empty_list_is_an_internal_error() -> None:
@@ -382,7 +382,7 @@ def test_large_powers(base: Any, low: int, more: int) -> None:
 def test_absurd_powers_are_too_large(base: Number, exponent: Number, message: str) -> None:
     """TooLarge is raised before the circuit is built."""
     c = Circuit()
-    by_bits(c, 2, "b")
+    fresh_bits(c, 2, "b")
     with pytest.raises(TooLarge, match=message):
         integers.power(c, base, exponent)
 
@@ -390,7 +390,7 @@ def test_absurd_powers_are_too_large(base: Number, exponent: Number, message: st
 def test_a_product_with_too_many_bits_is_too_large() -> None:
     """The result is an error, not a truncated number."""
     c = Circuit(limit=500_000)
-    number: Number = Bits((*[FALSE] * 600, *by_bits(c, 2, "a").bits))
+    number: Number = Bits((*[FALSE] * 600, *fresh_bits(c, 2, "a").bits))
     with pytest.raises(TooLarge, match="an integer has more than 1,024 bits"):
         integers.multiply(c, number, number)
 
@@ -401,10 +401,10 @@ def test_a_product_with_too_many_bits_is_too_large() -> None:
 @pytest.mark.parametrize("name", TOTAL)
 @pytest.mark.parametrize(("left", "right"), PAIRS)
 def test_results_have_exactly_the_bits_that_their_range_needs(left: str, right: str, name: str) -> None:
-    symbolic, meant = TOTAL[name]
+    symbolic, reference = TOTAL[name]
     c, a, b = small_pair(left, right)
     result = integers.to_bits(c, symbolic(c, a, b))
-    values = [meant(x, y) for x, y, _ in choices(a, b)]
+    values = [reference(x, y) for x, y, _ in choices(a, b)]
     assert len(result.bits) == bit_vectors.width(min(values), max(values))
 
 
@@ -432,8 +432,8 @@ def test_quotients_and_remainders_have_the_bits_that_they_need(dividends: Any, d
         for y in range(divisors[0], divisors[1] + 1)
         if y
     ]
-    for symbolic, meant in ((integers.floor_divide, operator.floordiv), (integers.modulo, operator.mod)):
-        values = [meant(x, y) for x, y in both]
+    for symbolic, reference in ((integers.floor_divide, operator.floordiv), (integers.modulo, operator.mod)):
+        values = [reference(x, y) for x, y in both]
         result = integers.to_bits(c, symbolic(c, a, b)[0])
         assert len(result.bits) == bit_vectors.width(min(values), max(values))
 
@@ -443,7 +443,7 @@ def test_quotients_and_remainders_have_the_bits_that_they_need(dividends: Any, d
 )
 def test_a_sum_with_more_than_64_values_is_encoded_by_bits(many: int, other: int, kept: bool) -> None:
     c = Circuit()
-    a, b = by_cases(c, range(many), "a"), by_cases(c, range(other), "b")
+    a, b = fresh_cases(c, range(many), "a"), fresh_cases(c, range(other), "b")
     for result in (integers.add(c, a, b), integers.total(c, [(TRUE, a), (TRUE, b)])):
         assert isinstance(result, Cases if kept else Bits)
     assert isinstance(integers.select(c, [(c.variable("p"), a), (-c.size, b)]), Cases if many < 65 else Bits)
@@ -452,31 +452,31 @@ def test_a_sum_with_more_than_64_values_is_encoded_by_bits(many: int, other: int
 def test_an_operation_on_more_than_4096_pairs_is_encoded_by_bits() -> None:
     """This applies even if the result has few possible values."""
     c = Circuit()
-    found = {
+    actual = {
         (many, other): integers.modulo(
-            c, by_cases(c, range(many), "a"), by_cases(c, range(1, other + 1), "b")
+            c, fresh_cases(c, range(many), "a"), fresh_cases(c, range(1, other + 1), "b")
         )[0]
         for many, other in ((64, 64), (256, 16), (241, 17))
     }
-    assert [isinstance(result, Cases) for result in found.values()] == [True, True, False]
+    assert [isinstance(result, Cases) for result in actual.values()] == [True, True, False]
 
 
 def test_operations_on_constants_add_no_gates() -> None:
     """This includes constants that are encoded by bits."""
     c = Circuit()
     a, b = integers.constant(13), Bits(bit_vectors.encode_constant(-4, 6))
-    found = [
+    actual = [
         *(
-            symbolic(c, one, other)
+            symbolic(c, first, other)
             for symbolic, _ in TOTAL.values()
-            for one, other in ((a, b), (b, a), (b, b))
+            for first, other in ((a, b), (b, a), (b, b))
         ),
         *(PARTIAL[name][0](c, a, b)[0] for name in ("floor_divide", "modulo")),
         integers.power(c, b, a)[0],
         integers.count(c, [TRUE] * 100),
     ]
-    wanted = [meant(x, y) for _, meant in TOTAL.values() for x, y in ((13, -4), (-4, 13), (-4, -4))]
-    assert [integers.constant(value) for value in [*wanted, -4, -3, (-4) ** 13, 100]] == found
+    expected = [reference(x, y) for _, reference in TOTAL.values() for x, y in ((13, -4), (-4, 13), (-4, -4))]
+    assert [integers.constant(value) for value in [*expected, -4, -3, (-4) ** 13, 100]] == actual
     truths = [symbolic(c, a, b) for symbolic, _ in TRUTHS.values()]
     assert (truths, c.size) == ([FALSE, FALSE, FALSE], 1)
 
@@ -484,7 +484,7 @@ def test_operations_on_constants_add_no_gates() -> None:
 def test_cases_that_never_hold_are_dropped() -> None:
     """An integer with only one remaining case is a constant."""
     c = Circuit()
-    p, a = c.variable("p"), by_cases(c, [0, 5], "a")
+    p, a = c.variable("p"), fresh_cases(c, [0, 5], "a")
     assert casewise.from_cases({1: FALSE, 2: p, 3: -p}) == Cases({2: p, 3: -p})
     assert integers.multiply(c, a, integers.constant(0)) == integers.constant(0)
     assert integers.floor_divide(c, integers.constant(11), a) == (integers.constant(2), a.cases[0])
@@ -508,10 +508,10 @@ def test_cases_stay_exclusive_even_for_invalid_operands(left: str, right: str) -
     held = choices(a, b)
     for x, y, known in Random(3).sample(held, min(len(held), 12)):
         for lost in ([0], [1], [0, 1], []):
-            for here, there in product([False, True], repeat=2):
-                under = known | {p: here, q: there}
-                for place in lost:
-                    under |= nothing_of[place]
+            for present, other_present in product([False, True], repeat=2):
+                under = known | {p: present, q: other_present}
+                for index in lost:
+                    under |= nothing_of[index]
                 for result in results:
                     if isinstance(result, Cases):
                         values = c.evaluate(under, result.cases.values())
@@ -521,7 +521,7 @@ def test_cases_stay_exclusive_even_for_invalid_operands(left: str, right: str) -
 def test_comparisons_that_the_ranges_decide_are_constants() -> None:
     """Ranges that are disjoint, or that only touch, need no gate."""
     c = Circuit()
-    a, b = by_cases(c, [0, 4], "a"), by_cases(c, range(4, 8), "b")
+    a, b = fresh_cases(c, [0, 4], "a"), fresh_cases(c, range(4, 8), "b")
     for low, high in ((a, b), (integers.to_bits(c, a), b), (a, integers.to_bits(c, b))):
         size = c.size
         assert integers.less(c, low, high, False) == TRUE
@@ -566,9 +566,9 @@ def test_fresh_variables_are_named_after_their_value_or_bit() -> None:
         (3, 4): ["n = 4"],
         (-1, 1): ["n = -1", "n = 0", "n = 1"],
         (1, 64): [f"n = {value}" for value in range(1, 65)],
-        (0, 64): [f"n bit {place}" for place in range(7)],
-        (0, 127): [f"n bit {place}" for place in range(7)],
-        (-1, 64): [f"n bit {place}" for place in range(8)],
+        (0, 64): [f"n bit {index}" for index in range(7)],
+        (0, 127): [f"n bit {index}" for index in range(7)],
+        (-1, 64): [f"n bit {index}" for index in range(8)],
     }
     actual = {}
     for low, high in expected:
@@ -588,9 +588,9 @@ def test_two_values_need_no_validity_constraint() -> None:
 def test_decoding_an_invalid_assignment_is_an_internal_error() -> None:
     """In an invalid assignment, either no case holds or two do."""
     c = Circuit()
-    number = by_cases(c, [3, 4], "a")
-    for known, found in (({}, "0 values"), (dict.fromkeys(lits_of(number), True), "2 values")):
-        with pytest.raises(InternalError, match=found):
+    number = fresh_cases(c, [3, 4], "a")
+    for known, description in (({}, "0 values"), (dict.fromkeys(lits_of(number), True), "2 values")):
+        with pytest.raises(InternalError, match=description):
             value_of(c, known, number)
 
 
@@ -617,9 +617,9 @@ COSTS: dict[str, tuple[Callable[[Circuit, Number, Number], object], int]] = {
 @pytest.mark.parametrize("name", COSTS)
 def test_two_numbers_of_64_cases_cost_few_gates(name: str) -> None:
     """No operation makes a gate for each pair of cases."""
-    operation, most = COSTS[name]
+    operation, limit = COSTS[name]
     c = Circuit()
     a, b = (integers.fresh(c, 0, 63, name)[0] for name in "ab")
     before = c.size
     operation(c, a, b)
-    assert c.size - before <= most
+    assert c.size - before <= limit

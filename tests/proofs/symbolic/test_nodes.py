@@ -47,7 +47,7 @@ from tests.compiler.interpreter.test_nodes import (
 )
 from tests.compiler.ir.samples import PREPARED, PROGRAM, RMS
 from tests.programs.values import random_value
-from tests.proofs.symbolic.pinned import Simulation, pinned
+from tests.proofs.symbolic.pinned import Simulation, find_assignment
 
 NODE_CASES = [node for node, _ in CASES]
 
@@ -106,7 +106,7 @@ FAR: dict[str, FiniteType] = {
 """The same where integers have bits, sets and bags symbolic members."""
 
 
-def unknown(node: Expr) -> Iterator[tuple[str, FiniteType]]:
+def free_variables(node: Expr) -> Iterator[tuple[str, FiniteType]]:
     """Yield the free variables of a case, with their types."""
     bound = {"x", "y", "a", "q"}
     for part in parts(node):
@@ -159,58 +159,58 @@ class Opened:
         }
         return attrs.evolve(node, **changed)
 
-    def _named(self, kind: FiniteType) -> str:
+    def _named(self, type_: FiniteType) -> str:
         name = f"literal{len(self.names)}"
-        self.names[name] = kind
+        self.names[name] = type_
         return name
 
     def _wrapped(self, leaf: Local) -> Expr:
         """A leaf that may be stuck, or a sequence of which any item may be missing."""
         if self.sparse and isinstance(leaf.type, SeqType):
             self.sequences += 1
-            each = Local(f"each{self.sequences}", type=leaf.type.item)
+            item = Local(f"each{self.sequences}", type=leaf.type.item)
             two = Local(self._named(INT), type=INT)
-            test = nodes.Not(nodes.Equal(each, two, type=BOOL), type=BOOL)
-            return nodes.Comprehension((For(each.name, leaf), Where(test)), each, type=leaf.type)
+            test = nodes.Not(nodes.Equal(item, two, type=BOOL), type=BOOL)
+            return nodes.Comprehension((For(item.name, leaf), Where(test)), item, type=leaf.type)
         if self.partial:
             flag = Local(self._named(BOOL), type=BOOL)
             return nodes.If(flag, leaf, nodes.Stuck("at times", type=leaf.type), type=leaf.type)
         return leaf
 
-    def kinds(self, named: dict[str, FiniteType], integer: IntType) -> dict[str, FiniteType]:
+    def kinds(self, types: dict[str, FiniteType], integer: IntType) -> dict[str, FiniteType]:
         """A small type for each name."""
-        found = {}
-        for name, kind in self.names.items():
-            like = {SeqType: "seq", SetType: "set"}.get(type(kind), name)
-            found[name] = named.get(like, BOOL if isinstance(kind, BoolType) else integer)
-        return found
+        variables = {}
+        for name, type_ in self.names.items():
+            like = {SeqType: "seq", SetType: "set"}.get(type(type_), name)
+            variables[name] = types.get(like, BOOL if isinstance(type_, BoolType) else integer)
+        return variables
 
 
-def small(kind: FiniteType, random: Random) -> Any:
+def small(type_: FiniteType, random: Random) -> Any:
     """Return a random value of a type. Its integers are small whatever the bounds, so that some are equal."""
     near = {IntType: lambda k: IntType(max(k.low, -3), min(k.high, 4))}
-    match kind:
+    match type_:
         case IntType():
-            return random_value(near[IntType](kind), random)
+            return random_value(near[IntType](type_), random)
         case SeqType(item, limit) | SetType(item, limit):
             some = [
                 small(item, random) for _ in range(random.randrange(limit + 1 if limit is not None else 4))
             ]
-            return tuple(some) if isinstance(kind, SeqType) else frozenset(some)
+            return tuple(some) if isinstance(type_, SeqType) else frozenset(some)
         case BagType(item=IntType() as item):
-            return random_value(attrs.evolve(kind, item=near[IntType](item)), random)
+            return random_value(attrs.evolve(type_, item=near[IntType](item)), random)
         case MapType(key, value):
             return random_value(MapType(key, near[IntType](value)), random)
         case UnionType((IntType() as first, other)):
             return random_value(UnionType((near[IntType](first), other)), random)
         case _:
-            return random_value(kind, random)
+            return random_value(type_, random)
 
 
 STUCK = "stuck"
 
 
-def interpreted(node: Expr, environment: dict[str, Any]) -> Any:
+def interpret(node: Expr, environment: dict[str, Any]) -> Any:
     try:
         return Interpreter(PROGRAM).value(node, environment)
     except Stuck:
@@ -220,26 +220,26 @@ def interpreted(node: Expr, environment: dict[str, Any]) -> Any:
 def agree(node: Expr, kinds: dict[str, FiniteType], number: int) -> None:
     """Assert that the formula and the interpreter give the same value, or are both stuck, in random environments."""
     circuit, random = Circuit(200_000), Random(7)
-    made = {name: fresh(circuit, kind, name) for name, kind in kinds.items()}
-    values: dict[str, Value] = {name: value for name, (value, _) in made.items()}
+    symbolic = {name: fresh(circuit, type_, name) for name, type_ in kinds.items()}
+    values: dict[str, Value] = {name: value for name, (value, _) in symbolic.items()}
     m = Evaluator(PROGRAM, circuit, HANDLERS)
-    found, stuck = m.evaluate_isolated(node, dict(values))
-    environments = [{name: small(kind, random) for name, kind in kinds.items()} for _ in range(number)]
+    actual, stuck = m.evaluate_isolated(node, dict(values))
+    environments = [{name: small(type_, random) for name, type_ in kinds.items()} for _ in range(number)]
     known = [
-        {v: truth for name, kind in kinds.items()
-         for v, truth in pinned(circuit, kind, values[name], environment[name], random).items()}
+        {v: truth for name, type_ in kinds.items()
+         for v, truth in find_assignment(circuit, type_, values[name], environment[name], random).items()}
         for environment in environments
     ]  # fmt: skip
     sim = Simulation(circuit, known)
-    for _, valid in made.values():
+    for _, valid in symbolic.values():
         assert sim.word(valid) == sim.mask
-    sim.need(lits_of(found))
+    sim.need(lits_of(actual))
     stuck_word = sim.word(stuck)
-    for place, environment in enumerate(environments):
-        is_stuck = bool(stuck_word >> place & 1)
-        got = STUCK if is_stuck or found == UNDEFINED else decode(sim.at(place), node.type, found)
-        assert found != UNDEFINED or is_stuck
-        assert (environment, got) == (environment, interpreted(node, environment))
+    for index, environment in enumerate(environments):
+        is_stuck = bool(stuck_word >> index & 1)
+        got = STUCK if is_stuck or actual == UNDEFINED else decode(sim.at(index), node.type, actual)
+        assert actual != UNDEFINED or is_stuck
+        assert (environment, got) == (environment, interpret(node, environment))
 
 
 NUMBERS = {"few": IntType(-3, 4), "bits": IntType(-70, 70)}
@@ -248,18 +248,20 @@ MANY = [*NODE_CASES, *MORE]
 
 
 @pytest.mark.parametrize("numbers", NUMBERS)
-@pytest.mark.parametrize("way", ["plain", "partial", "sparse"])
+@pytest.mark.parametrize("representation", ["plain", "partial", "sparse"])
 @pytest.mark.parametrize(
-    "place", range(len(MANY)), ids=[f"{i}-{type(n).__name__}" for i, n in enumerate(MANY)]
+    "index", range(len(MANY)), ids=[f"{i}-{type(n).__name__}" for i, n in enumerate(MANY)]
 )
-def test_a_node_agrees_with_the_interpreter_on_symbolic_operands(place: int, way: str, numbers: str) -> None:
+def test_a_node_agrees_with_the_interpreter_on_symbolic_operands(
+    index: int, representation: str, numbers: str
+) -> None:
     """This includes operands that are stuck, and sequences with absent items."""
-    opened = Opened(MANY[place], partial=way == "partial", sparse=way == "sparse")
+    opened = Opened(MANY[index], partial=representation == "partial", sparse=representation == "sparse")
     kinds = opened.kinds(TYPES, NUMBERS[numbers])
-    if numbers == "bits" and isinstance(MANY[place], nodes.Range):
+    if numbers == "bits" and isinstance(MANY[index], nodes.Range):
         with pytest.raises(TooLarge, match="a bound of a range has more than 64 possible values"):
             agree(opened.node, kinds, 60)
-    elif numbers == "bits" and "**" in operators(MANY[place]):
+    elif numbers == "bits" and "**" in operators(MANY[index]):
         with pytest.raises(TooLarge, match="a power has an exponent with more than 64 possible values"):
             agree(opened.node, kinds, 60)
     else:
@@ -267,11 +269,11 @@ def test_a_node_agrees_with_the_interpreter_on_symbolic_operands(place: int, way
 
 
 @pytest.mark.parametrize(
-    "place", range(len(MANY)), ids=[f"{i}-{type(n).__name__}" for i, n in enumerate(MANY)]
+    "index", range(len(MANY)), ids=[f"{i}-{type(n).__name__}" for i, n in enumerate(MANY)]
 )
-def test_a_node_agrees_with_the_interpreter_on_types_too_large_to_enumerate(place: int) -> None:
+def test_a_node_agrees_with_the_interpreter_on_types_too_large_to_enumerate(index: int) -> None:
     """The sets and bags have symbolic members, out of thousands of possible values."""
-    opened = Opened(MANY[place])
+    opened = Opened(MANY[index])
     agree(opened.node, opened.kinds({**TYPES, **FAR}, NUMBERS["few"]), 60)
 
 

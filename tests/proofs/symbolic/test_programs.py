@@ -27,13 +27,13 @@ from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.symbolic.lifting import lift
 from checker.proofs.symbolic.transition_formulas import SymbolicStep
 from tests.programs.models import load, model_source, model_sources
-from tests.programs.oracles import reachable, sampled
+from tests.programs.oracles import reachable, sample_states
 from tests.programs.random_source import Chance
-from tests.proofs.symbolic.oracles import STUCK, OracleComparison, built, same_in_all
+from tests.proofs.symbolic.oracles import STUCK, OracleComparison, assert_all_agree, build_step
 from tests.proofs.symbolic.pinned import Known, TooManyWays
 
 
-def compiled(source: str, folder: Path, number: int) -> tuple[Program, list[Any]] | None:
+def compile_source(source: str, folder: Path, number: int) -> tuple[Program, list[Any]] | None:
     """Return a compiled model and some of its states, or None if the front end refuses it."""
     declaration = declare(load(source, folder))
     try:
@@ -42,21 +42,21 @@ def compiled(source: str, folder: Path, number: int) -> tuple[Program, list[Any]
         if refused.problem.code.startswith("subset/"):
             return None
         raise
-    return program, list(dict.fromkeys([*reachable(declaration, 4), *sampled(declaration, number)]))
+    return program, list(dict.fromkeys([*reachable(declaration, 4), *sample_states(declaration, number)]))
 
 
 def agree(source: str, folder: Path, number: int = 16, *, passes: bool = False) -> bool:
     """Compare the formulas with the interpreter, optionally after all passes. Return False if that is impossible."""
-    found = compiled(source, folder, number)
-    if found is None:
+    case = compile_source(source, folder, number)
+    if case is None:
         return False
-    program = found[0]
+    program = case[0]
     try:
-        same_in_all(OracleComparison.of(program), found[1])
+        assert_all_agree(OracleComparison.of(program), case[1])
         if passes:
-            for one in PASSES:
-                program = one(program)
-            same_in_all(OracleComparison.of(program), found[1])
+            for ir_pass in PASSES:
+                program = ir_pass(program)
+            assert_all_agree(OracleComparison.of(program), case[1])
     except (TooLarge, TooManyWays):
         return False
     return True
@@ -64,14 +64,14 @@ def agree(source: str, folder: Path, number: int = 16, *, passes: bool = False) 
 
 def test_programs_with_guards_mean_the_same(tmp_path: Path) -> None:
     """The passes hoist conditions out of actions as guards, which are evaluated before later choices."""
-    compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 40, passes=True) for seed in range(60, 90)]
-    assert compared.count(False) <= 3
+    counts = [agree(model_source(Chance.seeded(seed)), tmp_path, 40, passes=True) for seed in range(60, 90)]
+    assert counts.count(False) <= 3
 
 
 @contextmanager
 def limits(universe: int, expanded: int, cases: int) -> Iterator[None]:
     """Override the thresholds that choose an encoding: enumerated or symbolic members, cases or bits."""
-    wanted: list[tuple[Any, str, int]] = [
+    settings: list[tuple[Any, str, int]] = [
         (fresh, "MAX_UNIVERSE", universe),
         (normal_form, "MAX_UNIVERSE", universe),
         (sets, "MAX_EXPANSION", expanded),
@@ -80,7 +80,7 @@ def limits(universe: int, expanded: int, cases: int) -> Iterator[None]:
         (integers, "MAX_CASES", cases),
     ]
     with pytest.MonkeyPatch.context() as patch:
-        for module, name, value in wanted:
+        for module, name, value in settings:
             assert isinstance(getattr(module, name), int)
             patch.setattr(module, name, value)
         yield
@@ -89,10 +89,10 @@ def limits(universe: int, expanded: int, cases: int) -> Iterator[None]:
 @pytest.mark.parametrize("block", range(3))
 def test_programs_from_seeds_mean_the_same(block: int, tmp_path: Path) -> None:
     """The programs are the same in every run. Only a few may be refused or have too many choices."""
-    compared = [
+    counts = [
         agree(model_source(Chance.seeded(seed)), tmp_path) for seed in range(12 * block, 12 * block + 12)
     ]
-    assert compared.count(False) <= 2
+    assert counts.count(False) <= 2
 
 
 @pytest.mark.parametrize(("universe", "expanded", "cases"), [(9, 1, 64), (1024, 256, 3), (9, 1, 3)])
@@ -101,28 +101,30 @@ def test_programs_mean_the_same_in_every_representation(
 ) -> None:
     """Lower thresholds force symbolic members and integers by bits. Ranges over such integers are refused."""
     with limits(universe, expanded, cases):
-        compared = [agree(model_source(Chance.seeded(seed)), tmp_path) for seed in range(60, 80)]
-    assert compared.count(True) >= 8
+        counts = [agree(model_source(Chance.seeded(seed)), tmp_path) for seed in range(60, 80)]
+    assert counts.count(True) >= 8
 
 
 # -- enumerating states with a solver --
 
 
-def solved(comparison: OracleComparison, solver: Z3Solver, step: SymbolicStep, pin: Known) -> set[Any]:
+def solve_successors(
+    comparison: OracleComparison, solver: Z3Solver, step: SymbolicStep, pin: Known
+) -> set[Any]:
     """Return every successor by a step, by querying the solver repeatedly and blocking each answer."""
     circuit, model = comparison.model.circuit, comparison.model
-    here = [variable if value else -variable for variable, value in pin.items()]
-    found: set[Any] = set()
+    literals = [variable if value else -variable for variable, value in pin.items()]
+    successors: set[Any] = set()
     blocked: list[int] = []
     while True:
-        answer = solver.check([*here, step.taken, *blocked])
+        answer = solver.check([*literals, step.taken, *blocked])
         assert answer.status in ("sat", "unsat")
         if answer.status == "unsat":
-            return found
+            return successors
         state = model.state(answer.assignment, step.outcome)
-        assert state not in found
+        assert state not in successors
         assert model.is_true(answer.assignment, step.within) == (comparison.system.fault(state, None) is None)
-        found.add(state)
+        successors.add(state)
         blocked.append(-model.same(step.outcome, lift(model.program.state, state)))
         assert circuit.size < 400_000
 
@@ -130,41 +132,41 @@ def solved(comparison: OracleComparison, solver: Z3Solver, step: SymbolicStep, p
 @pytest.mark.parametrize("seed", range(50, 62))
 def test_a_solver_finds_every_successor_and_no_other(seed: int, tmp_path: Path) -> None:
     """The solver also chooses the parameters. A state in which no action is enabled has no successor."""
-    made = compiled(model_source(Chance.seeded(seed)), tmp_path, 6)
-    if made is None:
+    program = compile_source(model_source(Chance.seeded(seed)), tmp_path, 6)
+    if program is None:
         return
-    comparison = OracleComparison.of(made[0])
+    comparison = OracleComparison.of(program[0])
     unknown = comparison.model.fresh_state("s")
     with Z3Solver(comparison.model.circuit) as solver:
         solver.require(unknown.valid)
-        for place, action in enumerate(comparison.program.actions):
-            step, _ = built(comparison, lambda a=action: comparison.model.step(a, unknown.value))
-            for state, pin in zip(made[1], comparison.pins(made[1], unknown.value), strict=True):
-                expected = comparison.interpreted(place, state)
-                here = [variable if value else -variable for variable, value in pin.items()]
-                stuck = solver.check([*here, step.stuck]).status == "sat"
+        for index, action in enumerate(comparison.program.actions):
+            step, _ = build_step(comparison, lambda a=action: comparison.model.step(a, unknown.value))
+            for state, pin in zip(program[1], comparison.pins(program[1], unknown.value), strict=True):
+                expected = comparison.interpreted(index, state)
+                literals = [variable if value else -variable for variable, value in pin.items()]
+                stuck = solver.check([*literals, step.stuck]).status == "sat"
                 assert stuck == (expected == STUCK)
                 if not stuck:
-                    assert solved(comparison, solver, step, pin) == expected
+                    assert solve_successors(comparison, solver, step, pin) == expected
 
 
 @pytest.mark.parametrize("seed", range(40))
 def test_a_solver_finds_every_initial_state(seed: int, tmp_path: Path) -> None:
     """The solver and the interpreter also agree on whether each state is within bounds."""
-    made = compiled(model_source(Chance.seeded(seed)), tmp_path, 1)
-    if made is None:
+    program = compile_source(model_source(Chance.seeded(seed)), tmp_path, 1)
+    if program is None:
         return
-    comparison = OracleComparison.of(made[0])
+    comparison = OracleComparison.of(program[0])
     with Z3Solver(comparison.model.circuit) as solver:
         steps = list(comparison.model.initial())
-        found = [solved(comparison, solver, step, {}) for step in steps]
+        successors = [solve_successors(comparison, solver, step, {}) for step in steps]
         stuck = any(solver.check([step.stuck]).status == "sat" for step in steps)
     try:
         expected = set(comparison.system.initial())
     except Stuck:
         assert stuck
     else:
-        assert (set().union(*found), stuck) == (expected, False)
+        assert (set().union(*successors), stuck) == (expected, False)
 
 
 # -- many -----------------------------------------------------------------------------------------
@@ -189,5 +191,5 @@ def test_programs_that_hypothesis_draws_mean_the_same(tmp_path: Path, source: st
 def test_many_programs_from_seeds_mean_the_same(universe: int, cases: int, tmp_path: Path) -> None:
     """These programs are larger than those that Hypothesis usually draws, and use every encoding."""
     with limits(universe, 256 if universe == 1024 else 1, cases):
-        compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 30) for seed in range(1000, 1000 + 31)]
-    assert compared.count(True) >= 18
+        counts = [agree(model_source(Chance.seeded(seed)), tmp_path, 30) for seed in range(1000, 1000 + 31)]
+    assert counts.count(True) >= 18

@@ -14,9 +14,9 @@ import pytest
 from checker.compiler.compile_model import compile_model
 from checker.library.discovery import library
 from tests.compiler.interpreter.system import InterpretedSystem
-from tests.compiler.interpreter.test_against_cpython import BROKEN, declared
+from tests.compiler.interpreter.test_against_cpython import BROKEN, declare_spec
 from tests.manifest import PYTHON_ONLY, TOO_LARGE
-from tests.proofs.symbolic.oracles import OracleComparison, same_in_all
+from tests.proofs.symbolic.oracles import OracleComparison, assert_all_agree
 
 SPECS = [entry.id for entry in library()[0] if entry.id not in PYTHON_ONLY | TOO_LARGE]
 
@@ -54,23 +54,23 @@ LARGE = (
 """Specs of which formulas take long to make; those of Zab take minutes each, and are not made at all here."""
 
 
-def walked(system: InterpretedSystem, walks: int, steps: int) -> list[Any]:
+def sample_reachable(system: InterpretedSystem, walks: int, steps: int) -> list[Any]:
     """Return the last states of some random walks."""
     random = Random(1)
-    found = []
+    states = []
     for _ in range(walks):
         state = random.choice(list(system.initial()))
         for _ in range(random.randrange(steps)):
             after = [t for _, _, t in system.successors(state) if system.fault(t, None) is None]
             state = random.choice(after) if after else state
-        found.append(state)
-    return list(dict.fromkeys(found))
+        states.append(state)
+    return list(dict.fromkeys(states))
 
 
 def agree(spec: str, constants: dict[str, Any], walks: int) -> None:
-    comparison = OracleComparison.of(compile_model(declared(spec, constants)))
-    states = walked(comparison.system, walks, 30)
-    same_in_all(comparison, states, enabled=spec.startswith(FEW_SUBSETS) or constants.get("nodes") == 2)
+    comparison = OracleComparison.of(compile_model(declare_spec(spec, constants)))
+    states = sample_reachable(comparison.system, walks, 30)
+    assert_all_agree(comparison, states, enabled=spec.startswith(FEW_SUBSETS) or constants.get("nodes") == 2)
 
 
 @pytest.mark.parametrize(

@@ -30,7 +30,7 @@ from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.lifting import lift, members
 from checker.proofs.symbolic.transition_formulas import HANDLERS, SymbolicModel
 from checker.proofs.symbolic.values import Value
-from tests.compiler.ir.samples import PROGRAM, of
+from tests.compiler.ir.samples import PROGRAM, state_field
 from tests.engine.native.specs import Endless, TooWide, Writing
 from tests.proofs.symbolic.test_values import HUE, Hue
 
@@ -55,15 +55,15 @@ NEW: dict[str, tuple[FiniteType, str]] = {
 }
 
 
-@pytest.mark.parametrize("kind", NEW)
-def test_an_unbounded_type_is_refused(kind: str) -> None:
+@pytest.mark.parametrize("type_name", NEW)
+def test_an_unbounded_type_is_refused(type_name: str) -> None:
     """The message names the part of the state."""
-    with pytest.raises(TooLarge, match=NEW[kind][1]):
-        fresh(Circuit(), NEW[kind][0], "x")
+    with pytest.raises(TooLarge, match=NEW[type_name][1]):
+        fresh(Circuit(), NEW[type_name][0], "x")
 
 
 @pytest.mark.parametrize(
-    "kind",
+    "type_name",
     [
         HUGE,
         PAIRS,
@@ -75,10 +75,10 @@ def test_an_unbounded_type_is_refused(kind: str) -> None:
         BagType(IntType(1, 256), None, 2),
     ],
 )
-def test_a_large_bounded_type_is_accepted(kind: FiniteType) -> None:
+def test_a_large_bounded_type_is_accepted(type_name: FiniteType) -> None:
     """Huge integers are encoded by bits, and collections of them get as many slots as their capacity."""
     circuit = Circuit(100_000)
-    fresh(circuit, kind, "x")
+    fresh(circuit, type_name, "x")
     assert circuit.size > 1
 
 
@@ -101,7 +101,7 @@ NAMES: dict[str, FiniteType] = {
 }
 
 
-def known(value: int) -> Expr:
+def literal(value: int) -> Expr:
     return nodes.Literal(value, type=INT)
 
 
@@ -119,41 +119,41 @@ REFUSED: dict[str, tuple[Expr, str]] = {
         nodes.Subsets(name("loose"), type=SetType(SetType(INT))),
         "a set of up to 13 members has too many subsets",
     ),
-    "range": (nodes.Range(known(0), name("far"), type=NUMBERS), "a bound of a range has more than 64 possible values"),
-    "long range": (nodes.Range(known(0), known(10**9), type=NUMBERS), "a range has up to 1,000,000,000 numbers"),
-    "long range down": (nodes.Range(known(10**9), known(0), -3, type=NUMBERS), "a range has up to 333,333,334 numbers"),
-    "power": (nodes.Arithmetic("**", known(10), known(10**6), type=INT), "a power has more than"),
-    "exponent": (nodes.Arithmetic("**", known(2), name("far"), type=INT), "a power has an exponent with more than 64"),
+    "range": (nodes.Range(literal(0), name("far"), type=NUMBERS), "a bound of a range has more than 64 possible values"),
+    "long range": (nodes.Range(literal(0), literal(10**9), type=NUMBERS), "a range has up to 1,000,000,000 numbers"),
+    "long range down": (nodes.Range(literal(10**9), literal(0), -3, type=NUMBERS), "a range has up to 333,333,334 numbers"),
+    "power": (nodes.Arithmetic("**", literal(10), literal(10**6), type=INT), "a power has more than"),
+    "exponent": (nodes.Arithmetic("**", literal(2), name("far"), type=INT), "a power has an exponent with more than 64"),
 }  # fmt: skip
 
 
-def evaluated(node: Expr, limit: int = 200_000) -> Value:
+def evaluate(node: Expr, limit: int = 200_000) -> Value:
     circuit = Circuit(limit)
-    values = {text: fresh(circuit, kind, text)[0] for text, kind in NAMES.items()}
+    values = {text: fresh(circuit, type_name, text)[0] for text, type_name in NAMES.items()}
     return Evaluator(PROGRAM, circuit, HANDLERS).value(node, dict(values))
 
 
 @pytest.mark.parametrize("case", REFUSED)
 def test_an_expression_that_would_be_too_large_is_refused(case: str) -> None:
-    node, said = REFUSED[case]
-    with pytest.raises(TooLarge, match=said):
-        evaluated(node)
+    node, message = REFUSED[case]
+    with pytest.raises(TooLarge, match=message):
+        evaluate(node)
 
 
 def test_huge_integers_are_computed_exactly() -> None:
     """A product gets as many bits as it needs."""
     node = nodes.Arithmetic(
-        "*", nodes.Arithmetic("*", known(10**18), known(10**18), type=INT), known(3), type=INT
+        "*", nodes.Arithmetic("*", literal(10**18), literal(10**18), type=INT), literal(3), type=INT
     )
-    assert evaluated(node) == lift(INT, 3 * 10**36)
-    assert evaluated(nodes.Range(known(10**18), known(10**18 + 2), type=NUMBERS)) == lift(
+    assert evaluate(node) == lift(INT, 3 * 10**36)
+    assert evaluate(nodes.Range(literal(10**18), literal(10**18 + 2), type=NUMBERS)) == lift(
         NUMBERS, (10**18, 10**18 + 1)
     )
 
 
 def test_a_formula_that_exceeds_the_gate_limit_is_refused() -> None:
     with pytest.raises(TooLarge, match="the formula has more than 500 gates"):
-        evaluated(nodes.Arithmetic("*", name("wide"), name("wide"), type=INT), limit=500)
+        evaluate(nodes.Arithmetic("*", name("wide"), name("wide"), type=INT), limit=500)
 
 
 # -- models ---------------------------------------------------------------------------------------
@@ -192,7 +192,7 @@ def test_an_action_whose_guard_always_raises_is_neither_enabled_nor_taken() -> N
 
 def test_a_guard_that_sometimes_raises_enables_the_action_in_the_other_states() -> None:
     action = PROGRAM.actions[0]
-    decided = nodes.Is(of("decision"), NoneType(), type=nodes.BOOL)
+    decided = nodes.Is(state_field("decision"), NoneType(), type=nodes.BOOL)
     guard = nodes.If(
         decided,
         nodes.Literal(True, type=nodes.BOOL),
@@ -214,16 +214,16 @@ def test_an_evaluator_stays_usable_after_too_large() -> None:
     circuit = Circuit()
     test, valid = fresh(circuit, SetType(HUE), "hues")
     m = Evaluator(PROGRAM, circuit, HANDLERS)
-    each = For("x", Local("hues", type=SetType(HUE)))
+    loop = For("x", Local("hues", type=SetType(HUE)))
     bad = nodes.Quantifier(
         "all",
-        (each,),
-        nodes.Equal(nodes.Length(REFUSED["long range"][0], type=INT), known(1), type=nodes.BOOL),
+        (loop,),
+        nodes.Equal(nodes.Length(REFUSED["long range"][0], type=INT), literal(1), type=nodes.BOOL),
         type=nodes.BOOL,
     )
     good = nodes.Quantifier(
         "any",
-        (each,),
+        (loop,),
         nodes.Equal(Local("x", type=HUE), nodes.Literal(Hue.RED, type=HUE), type=nodes.BOOL),
         type=nodes.BOOL,
     )

@@ -35,19 +35,19 @@ def images(system: InterpretedSystem, most: int) -> list[set[Any]]:
     def kept(states: Any) -> set[Any]:
         return {state for state in states if system.fault(state, None) is None}
 
-    found = [kept(system.initial())]
-    seen = set(found[0])
-    while len(found) < most:
-        before = [state for state in found[-1] if system.inside(state)]
+    levels = [kept(system.initial())]
+    seen = set(levels[0])
+    while len(levels) < most:
+        before = [state for state in levels[-1] if system.inside(state)]
         after = kept(t for state in before for _, _, t in system.successors(state))
-        found.append(after)
+        levels.append(after)
         if after <= seen:
             break
         seen |= after
-    return found
+    return levels
 
 
-def solved(program: Program, depths: int) -> list[set[Any]]:
+def solve_levels(program: Program, depths: int) -> list[set[Any]]:
     """Return the states that a solver finds after 0, 1, 2, … unrolled steps."""
     model = SymbolicModel(program, 3_000_000)
     path = Unrolling(model, initial=True)
@@ -75,9 +75,9 @@ def solved(program: Program, depths: int) -> list[set[Any]]:
 def agree(program: Program, most: int = 40) -> int:
     """Compare the solver with the search level by level, and return the number of levels."""
     expected = images(InterpretedSystem(program), most)
-    found = solved(program, len(expected))
-    assert [len(level) for level in found] == [len(level) for level in expected]
-    assert found == expected
+    levels = solve_levels(program, len(expected))
+    assert [len(level) for level in levels] == [len(level) for level in expected]
+    assert levels == expected
     return len(expected)
 
 
@@ -90,9 +90,11 @@ SPECS: list[tuple[str, dict[str, Any], int]] = [
 ]
 
 
-@pytest.mark.parametrize(("spec", "constants", "most"), SPECS, ids=[f"{s} {c}" for s, c, _ in SPECS])
-def test_a_spec_is_unrolled_to_what_a_search_reaches(spec: str, constants: dict[str, Any], most: int) -> None:
-    assert agree(compile_model(declare(find(spec)(**constants))), most) > 2
+@pytest.mark.parametrize(("spec", "constants", "limit"), SPECS, ids=[f"{s} {c}" for s, c, _ in SPECS])
+def test_a_spec_is_unrolled_to_what_a_search_reaches(
+    spec: str, constants: dict[str, Any], limit: int
+) -> None:
+    assert agree(compile_model(declare(find(spec)(**constants))), limit) > 2
 
 
 LARGER: list[tuple[str, dict[str, Any], int]] = [
@@ -104,12 +106,12 @@ LARGER: list[tuple[str, dict[str, Any], int]] = [
 ]
 
 
-@pytest.mark.parametrize(("spec", "constants", "most"), LARGER, ids=[f"{s} {c}" for s, c, _ in LARGER])
+@pytest.mark.parametrize(("spec", "constants", "limit"), LARGER, ids=[f"{s} {c}" for s, c, _ in LARGER])
 def test_a_larger_spec_is_unrolled_to_what_a_search_reaches(
-    spec: str, constants: dict[str, Any], most: int
+    spec: str, constants: dict[str, Any], limit: int
 ) -> None:
     """These specs have a few hundred states."""
-    assert agree(compile_model(declare(find(spec)(**constants))), most) > 3
+    assert agree(compile_model(declare(find(spec)(**constants))), limit) > 3
 
 
 MODELS: list[tuple[Any, dict[str, Any], int]] = [
@@ -121,15 +123,15 @@ MODELS: list[tuple[Any, dict[str, Any], int]] = [
 ]
 
 
-@pytest.mark.parametrize(("cls", "constants", "most"), MODELS, ids=[m.__name__ for m, _, _ in MODELS])
+@pytest.mark.parametrize(("cls", "constants", "limit"), MODELS, ids=[m.__name__ for m, _, _ in MODELS])
 def test_a_small_model_is_unrolled_to_what_a_search_reaches(
-    cls: Any, constants: dict[str, Any], most: int
+    cls: Any, constants: dict[str, Any], limit: int
 ) -> None:
     """The models cover locks, a boundary, exceeded bounds and large intermediate values."""
-    assert agree(compile_model(declare(cls(**constants))), most) >= min(most, 3)
+    assert agree(compile_model(declare(cls(**constants))), limit) >= min(limit, 3)
 
 
-def generated(seed: int, folder: Path) -> Program | None:
+def generate_program(seed: int, folder: Path) -> Program | None:
     """Return a generated program, or None if it is refused, raises or has too many states."""
     declaration = declare(load(model_source(Chance.seeded(seed)), folder))
     try:
@@ -141,28 +143,28 @@ def generated(seed: int, folder: Path) -> Program | None:
     return None
 
 
-def unrolled(seeds: range, folder: Path) -> int:
+def compare_unrollings(seeds: range, folder: Path) -> int:
     """Compare the programs for these seeds, and return how many were compared."""
-    programs = [program for seed in seeds if (program := generated(seed, folder))]
+    programs = [program for seed in seeds if (program := generate_program(seed, folder))]
     for program in programs:
         agree(program, 4)
     return len(programs)
 
 
 def test_generated_programs_are_unrolled_to_what_a_search_reaches(tmp_path: Path) -> None:
-    assert unrolled(range(30), tmp_path) >= 8
+    assert compare_unrollings(range(30), tmp_path) >= 8
 
 
 def test_symbolic_members_carry_over_to_the_next_state(tmp_path: Path) -> None:
     """Sets and bags are stored in slots, and consecutive states may fill the slots in different orders."""
     with limits(9, 1, 64):
-        programs = [p for seed in range(30) if (p := generated(seed, tmp_path))]
-        compared = 0
+        programs = [p for seed in range(30) if (p := generate_program(seed, tmp_path))]
+        count = 0
         for program in programs:
             if "has no capacity" not in refusal(program):
                 agree(program, 4)
-                compared += 1
-    assert compared >= 6
+                count += 1
+    assert count >= 6
 
 
 def refusal(program: Program) -> str:
@@ -175,4 +177,4 @@ def refusal(program: Program) -> str:
 
 
 def test_many_generated_programs_are_unrolled_to_what_a_search_reaches(tmp_path: Path) -> None:
-    assert unrolled(range(100, 100 + 25), tmp_path) >= 6
+    assert compare_unrollings(range(100, 100 + 25), tmp_path) >= 6

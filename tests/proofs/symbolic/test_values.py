@@ -37,7 +37,7 @@ from checker.proofs.symbolic.normal_form import normalise
 from checker.proofs.symbolic.selection import SELECTIONS, select
 from checker.proofs.symbolic.values import BagOf, Product, SetOf, Truth, Undefined, Value
 from tests.programs.values import random_value
-from tests.proofs.symbolic.pinned import Simulation, pinned
+from tests.proofs.symbolic.pinned import Simulation, find_assignment
 
 
 class Host(Sort):
@@ -117,31 +117,33 @@ KINDS: list[FiniteType] = [
 ]
 
 
-def values_of(kind: FiniteType, number: int) -> list[Any]:
+def values_of(type_: FiniteType, number: int) -> list[Any]:
     random = Random(3)
-    if isinstance(kind, BagType) and kind.capacity == 300:
+    if isinstance(type_, BagType) and type_.capacity == 300:
         return [
             Bag.of_counts({Hue.RED: random.randrange(100), Hue.BLUE: random.randrange(150)})
             for _ in range(20)
         ]
-    return list(dict.fromkeys(random_value(kind, random) for _ in range(number)))
+    return list(dict.fromkeys(random_value(type_, random) for _ in range(number)))
 
 
-def unknown(
-    c: Circuit, kind: FiniteType, name: str, values: list[Any]
+def fresh_with_pins(
+    c: Circuit, type_: FiniteType, name: str, values: list[Any]
 ) -> tuple[Value, list[dict[int, bool]]]:
     """Return a fresh symbolic value, and a valid assignment for each of `values`."""
-    value, valid = fresh(c, kind, name)
-    pins = [pinned(c, kind, value, wanted, Random(place)) for place, wanted in enumerate(values)]
+    value, valid = fresh(c, type_, name)
+    pins = [
+        find_assignment(c, type_, value, expected, Random(index)) for index, expected in enumerate(values)
+    ]
     sim = Simulation(c, pins)
     assert sim.word(valid) == sim.mask
     return value, pins
 
 
-def decoded(c: Circuit, pins: list[dict[int, bool]], kind: FiniteType, value: Value) -> list[Any]:
+def decode_all(c: Circuit, pins: list[dict[int, bool]], type_: FiniteType, value: Value) -> list[Any]:
     sim = Simulation(c, pins)
     sim.need(lits_of(value))
-    return [decode(sim.at(place), kind, value) for place in range(len(pins))]
+    return [decode(sim.at(index), type_, value) for index in range(len(pins))]
 
 
 every_kind = pytest.mark.parametrize("kind", KINDS, ids=[f"{i} {k}" for i, k in enumerate(KINDS)])
@@ -149,8 +151,8 @@ every_kind = pytest.mark.parametrize("kind", KINDS, ids=[f"{i} {k}" for i, k in 
 
 def test_every_class_of_type_and_of_value_is_tested() -> None:
     """A new class must be added both here and to the dispatch tables."""
-    assert {type(kind) for kind in KINDS} == set(get_args(FiniteType))
-    some = {type(fresh(Circuit(), kind, "x")[0]) for kind in KINDS}
+    assert {type(type_) for type_ in KINDS} == set(get_args(FiniteType))
+    some = {type(fresh(Circuit(), type_, "x")[0]) for type_ in KINDS}
     classes = set(get_args(Value)) - {Undefined}
     assert some == classes == set(EQUALITIES) == set(SELECTIONS) == set(BOUNDS) | {Truth}
 
@@ -160,9 +162,9 @@ def test_a_value_survives_encoding_and_decoding(kind: FiniteType) -> None:
     """This holds for constants and symbolic values, also after coercion and normalisation."""
     values = values_of(kind, 40)
     c = Circuit()
-    value, pins = unknown(c, kind, "x", values)
-    assert decoded(c, pins, kind, value) == values
-    assert decoded(c, pins, kind, normalise(c, kind, value)) == values
+    value, pins = fresh_with_pins(c, kind, "x", values)
+    assert decode_all(c, pins, kind, value) == values
+    assert decode_all(c, pins, kind, normalise(c, kind, value)) == values
     assert coerce(c, value, kind, kind) == value
     for known in values:
         assert decode({1: True}, kind, lift(kind, known)) == known
@@ -175,8 +177,8 @@ def test_values_are_equal_exactly_if_python_says_so(kind: FiniteType) -> None:
     values = values_of(kind, 9)
     pairs = [(a, b) for a in values for b in values]
     c = Circuit()
-    left, one = unknown(c, kind, "x", [a for a, _ in pairs])
-    right, other = unknown(c, kind, "y", [b for _, b in pairs])
+    left, one = fresh_with_pins(c, kind, "x", [a for a, _ in pairs])
+    right, other = fresh_with_pins(c, kind, "y", [b for _, b in pairs])
     sim = Simulation(c, [a | b for a, b in zip(one, other, strict=True)])
     same = sim.word(equal(c, kind, left, right))
     known = {b: sim.word(equal(c, kind, left, lift(kind, b))) for b in values}
@@ -194,8 +196,8 @@ def test_select_returns_the_value_whose_condition_holds(kind: FiniteType) -> Non
     values = values_of(kind, 12)
     c = Circuit()
     test, last = c.variable("test"), c.variable("last")
-    left, one = unknown(c, kind, "x", values)
-    right, other = unknown(c, kind, "y", values[::-1])
+    left, one = fresh_with_pins(c, kind, "x", values)
+    right, other = fresh_with_pins(c, kind, "y", values[::-1])
     known = values[len(values) // 2]
     chosen = select(
         c, [(c.both(test, -last), left), (c.both(-test, -last), right), (last, lift(kind, known))]
@@ -206,8 +208,8 @@ def test_select_returns_the_value_whose_condition_holds(kind: FiniteType) -> Non
         ({test: True, last: True}, [known] * len(values)),
     ):
         pins = [a | b | choice for a, b in zip(one, other, strict=True)]
-        assert decoded(c, pins, kind, chosen) == expected
-        assert decoded(c, pins, kind, normalise(c, kind, chosen)) == expected
+        assert decode_all(c, pins, kind, chosen) == expected
+        assert decode_all(c, pins, kind, normalise(c, kind, chosen)) == expected
 
 
 @every_kind
@@ -215,7 +217,7 @@ def test_expand_lists_the_possible_values(kind: FiniteType) -> None:
     """Exactly one condition holds for each value. The result is None if the values cannot be enumerated."""
     values = values_of(kind, 12)
     c = Circuit()
-    value, pins = unknown(c, kind, "x", values)
+    value, pins = fresh_with_pins(c, kind, "x", values)
     found = expand(c, kind, value, 500)
     sim = Simulation(c, pins)
     if found is None:
@@ -249,30 +251,30 @@ WIDER: list[tuple[FiniteType, FiniteType]] = [
 ]
 
 
-@pytest.mark.parametrize(("kind", "wider"), WIDER, ids=[str(kind) for kind, _ in WIDER])
-def test_the_bounds_check_agrees_with_the_type(kind: FiniteType, wider: FiniteType) -> None:
+@pytest.mark.parametrize(("type_", "wider"), WIDER, ids=[str(type_) for type_, _ in WIDER])
+def test_the_bounds_check_agrees_with_the_type(type_: FiniteType, wider: FiniteType) -> None:
     """The inputs are constants and symbolic values of a wider type."""
     random = Random(5)
-    some = [random_value(wider, random) for _ in range(60)] + [random_value(kind, random) for _ in range(60)]
+    some = [random_value(wider, random) for _ in range(60)] + [random_value(type_, random) for _ in range(60)]
     c = Circuit()
-    value, pins = unknown(c, wider, "x", some)
+    value, pins = fresh_with_pins(c, wider, "x", some)
     sim = Simulation(c, pins)
-    word = sim.word(within(c, kind, value))
-    kept = [kind.fault(each) is None for each in some]
-    assert [bool(word >> place & 1) for place in range(len(some))] == kept
-    assert [within(c, kind, lift(wider, each)) == TRUE for each in some] == kept
+    word = sim.word(within(c, type_, value))
+    kept = [type_.fault(item) is None for item in some]
+    assert [bool(word >> index & 1) for index in range(len(some))] == kept
+    assert [within(c, type_, lift(wider, item)) == TRUE for item in some] == kept
     assert True in kept
     assert False in kept
-    inside = [place for place, keeps in enumerate(kept) if keeps]
-    tidy = decoded(c, [pins[place] for place in inside], kind, normalise(c, kind, value))
-    assert tidy == [some[place] for place in inside]
+    inside = [index for index, keeps in enumerate(kept) if keeps]
+    tidy = decode_all(c, [pins[index] for index in inside], type_, normalise(c, type_, value))
+    assert tidy == [some[index] for index in inside]
 
 
 @every_kind
 def test_every_valid_assignment_decodes_to_a_value_of_the_type(kind: FiniteType) -> None:
     c, random = Circuit(), Random(2)
     value, valid = fresh(c, kind, "x")
-    near = [pinned(c, kind, value, each, random) for each in values_of(kind, 40)]
+    near = [find_assignment(c, kind, value, each, random) for each in values_of(kind, 40)]
     for known in list(near):
         changed = dict(known)
         for variable in random.sample(sorted(c.names), min(2, len(c.names))):
@@ -296,24 +298,24 @@ def test_copies_of_equal_members_add_up() -> None:
     assert equal(c, BagType(HUE, 4, None), three, lift(BagType(HUE, 4, None), Bag([Hue.RED] * 3))) == TRUE
 
 
-@pytest.mark.parametrize("kind", [SetType(FAR_NOTE, 3), BagType(FAR_NOTE, 4, 2)], ids=str)
-def test_symbolic_members_of_a_fresh_value_are_distinct(kind: SetType | BagType) -> None:
+@pytest.mark.parametrize("type_", [SetType(FAR_NOTE, 3), BagType(FAR_NOTE, 4, 2)], ids=str)
+def test_symbolic_members_of_a_fresh_value_are_distinct(type_: SetType | BagType) -> None:
     """Otherwise a member could have more copies than the type allows."""
     c = Circuit()
-    value, valid = fresh(c, kind, "x")
+    value, valid = fresh(c, type_, "x")
     assert isinstance(value, SetOf | BagOf)
     first, second = [part for entry in value.symbolic[:2] for part in entry if isinstance(part, Product)]
-    there = [number for number, name in c.names.items() if name in ("x has #1", "x has #2")]
+    presence = [number for number, name in c.names.items() if name in ("x has #1", "x has #2")]
     with Z3Solver(c) as solver:
-        assert solver.check([valid, *there]).status == "sat"
-        assert solver.check([valid, *there, equal(c, kind.item, first, second)]).status == "unsat"
+        assert solver.check([valid, *presence]).status == "sat"
+        assert solver.check([valid, *presence, equal(c, type_.item, first, second)]).status == "unsat"
 
 
 def test_a_variable_is_named_after_a_whole_record() -> None:
     """The field `name` would not do, because several records may share its value."""
     c = Circuit()
-    kind = RecordType(Person, (("name", HUE), ("number", IntType(0, 1))))
-    fresh(c, SetType(kind), "x")
+    type_ = RecordType(Person, (("name", HUE), ("number", IntType(0, 1))))
+    fresh(c, SetType(type_), "x")
     assert len(set(c.names.values())) == 6
 
 
@@ -342,12 +344,14 @@ CONVERSIONS: list[tuple[Any, FiniteType, FiniteType]] = [
 
 
 @pytest.mark.parametrize(
-    ("value", "given", "wanted"), CONVERSIONS, ids=[f"{g} to {w}" for _, g, w in CONVERSIONS]
+    ("value", "source_type", "expected"), CONVERSIONS, ids=[f"{g} to {w}" for _, g, w in CONVERSIONS]
 )
-def test_coercion_to_another_type_keeps_the_value(value: Any, given: FiniteType, wanted: FiniteType) -> None:
+def test_coercion_to_another_type_keeps_the_value(
+    value: Any, source_type: FiniteType, expected: FiniteType
+) -> None:
     c = Circuit()
-    unsure, pins = unknown(c, given, "x", [value])
-    for each in (unsure, lift(given, value)):
-        seen = coerce(c, each, given, wanted)
-        assert decoded(c, pins, wanted, seen) == [value]
-        assert Simulation(c, pins).word(equal(c, wanted, seen, lift(wanted, value))) == 1
+    unsure, pins = fresh_with_pins(c, source_type, "x", [value])
+    for item in (unsure, lift(source_type, value)):
+        seen = coerce(c, item, source_type, expected)
+        assert decode_all(c, pins, expected, seen) == [value]
+        assert Simulation(c, pins).word(equal(c, expected, seen, lift(expected, value))) == 1

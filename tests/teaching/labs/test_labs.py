@@ -42,7 +42,7 @@ def test_a_correct_solution_earns_all_points(name, tmp_path):
     assert WITHOUT_FAST_RUNS not in result.feedback
 
 
-@pytest.mark.parametrize("mistake", MISTAKES, ids=lambda each: f"{each.lab}: {each.name}")
+@pytest.mark.parametrize("mistake", MISTAKES, ids=lambda mistake: f"{mistake.lab}: {mistake.name}")
 def test_a_mistake_fails_a_visible_check_with_its_reason(mistake, tmp_path):
     result = grade(mistake.lab, mistake.source, tmp_path, mistake.check)
     assert (result.right, result.run is not None) == (False, True), result.feedback
@@ -106,7 +106,7 @@ def test_a_solution_that_runs_out_of_time_is_not_graded(line, limits, tmp_path):
 
 
 def test_a_trace_shows_the_changed_fields_with_the_names_of_its_lanes(tmp_path):
-    mistake = next(each for each in MISTAKES if each.name == "the table is not Durable")
+    mistake = next(entry for entry in MISTAKES if entry.name == "the table is not Durable")
     trace = grade(mistake.lab, mistake.source, tmp_path, mistake.check).run
     changes = [text for step in trace.steps[1:] for text in step.lanes[0]]
     assert any(re.fullmatch(r"last\[c[12]\] = Reply\(.*\)", text) for text in changes), changes
@@ -123,7 +123,7 @@ def test_a_trace_shows_the_changed_fields_with_the_names_of_its_lanes(tmp_path):
     ids=["node classes", "dicts"],
 )
 def test_a_trace_names_the_nodes_in_a_message_as_it_names_their_lanes(name, view, tmp_path):
-    mistake = next(each for each in MISTAKES if each.name == name)
+    mistake = next(entry for entry in MISTAKES if entry.name == name)
     steps = grade(mistake.lab, mistake.source, tmp_path, mistake.check).run.steps[1:]
     text = "\n".join(step.event.label for step in steps)
     assert view in text

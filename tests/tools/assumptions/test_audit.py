@@ -34,15 +34,15 @@ def sites(**limits: Any) -> Audit:
 
 def run(*arguments: str) -> tuple[int, str]:
     """Run the command, and return its exit code and output."""
-    done = CliRunner().invoke(group, arguments, prog_name="quorate")
-    return done.exit_code, done.stdout + done.stderr
+    result = CliRunner().invoke(group, arguments, prog_name="quorate")
+    return result.exit_code, result.stdout + result.stderr
 
 
 def test_each_cell_agrees_with_a_check_of_the_property() -> None:
     """They agree on the verdict, the length of the trace and whether it is a lasso."""
     model = TwoPhaseCommitSites(sites=2)
-    found = sites()
-    for row, assumption in zip(found.rows, assumptions_of(model), strict=True):
+    report = sites()
+    for row, assumption in zip(report.rows, assumptions_of(model), strict=True):
         result = check(assumption.declaration, keep_going=True, engine="python")
         for cell in row.cells:
             prop = result[cell.property]
@@ -52,7 +52,7 @@ def test_each_cell_agrees_with_a_check_of_the_property() -> None:
                 assert (cell.steps, cell.lasso) == (len(prop.trace.steps) - 1, prop.trace.loop is not None)
             else:
                 assert cell.steps is None
-    assert {cell.verdict.evidence for row in found.rows for cell in row.cells} >= {
+    assert {cell.verdict.evidence for row in report.rows for cell in row.cells} >= {
         Evidence.VIOLATED,
         Evidence.WITHIN_BOUNDS,
     }
@@ -61,24 +61,24 @@ def test_each_cell_agrees_with_a_check_of_the_property() -> None:
 def test_a_sometimes_is_left_out_unless_it_is_named() -> None:
     """Dropping an assumption can only make it easier to reach."""
     assert "sometimes" not in {kind for _, kind in sites().properties}
-    named = audit(TwoPhaseCommitSites(sites=2), properties=["all_commit"], limits=Limits(engine="python"))
-    assert named.properties == (("all_commit", "sometimes"),)
+    selected = audit(TwoPhaseCommitSites(sites=2), properties=["all_commit"], limits=Limits(engine="python"))
+    assert selected.properties == (("all_commit", "sometimes"),)
 
 
 def test_a_budget_that_ran_out_decides_nothing() -> None:
     """The report names the budget, and the undecided cells show a question mark."""
-    found = sites(max_states=20)
-    assert found.exit_code == 3
-    assert found.as_it_is.stopped == "the budget of 20 states ran out"
-    assert Evidence.WITHIN_BOUNDS not in {cell.verdict.evidence for cell in found.rows[0].cells}
-    assert "as is: stopped: the budget of 20 states ran out" in render(found)
-    assert " ?" in render(found)
+    report = sites(max_states=20)
+    assert report.exit_code == 3
+    assert report.as_it_is.stopped == "the budget of 20 states ran out"
+    assert Evidence.WITHIN_BOUNDS not in {cell.verdict.evidence for cell in report.rows[0].cells}
+    assert "as is: stopped: the budget of 20 states ran out" in render(report)
+    assert " ?" in render(report)
 
 
 def test_an_interrupted_audit_leaves_every_cell_unknown() -> None:
-    found = audit(TwoPhaseCommitSites(sites=2), stopped=lambda: True)
-    assert {cell.verdict.evidence for row in found.rows for cell in row.cells} == {Evidence.UNKNOWN}
-    assert {row.stopped for row in found.rows} == {"interrupted"}
+    report = audit(TwoPhaseCommitSites(sites=2), stopped=lambda: True)
+    assert {cell.verdict.evidence for row in report.rows for cell in row.cells} == {Evidence.UNKNOWN}
+    assert {row.stopped for row in report.rows} == {"interrupted"}
 
 
 def test_text_report(golden: Golden) -> None:
@@ -106,10 +106,10 @@ def test_a_property_that_fails_with_all_assumptions_gets_a_plain_check_command()
 
 
 def test_a_model_without_assumptions_says_so() -> None:
-    found = audit(Paxos(acceptors=2), limits=Limits(engine="python"))
-    assert found.rows == ()
-    assert found.exit_code == 0
-    assert "none is marked" in render(found)
+    report = audit(Paxos(acceptors=2), limits=Limits(engine="python"))
+    assert report.rows == ()
+    assert report.exit_code == 0
+    assert "none is marked" in render(report)
 
 
 @pytest.mark.parametrize(
@@ -127,11 +127,11 @@ def test_the_symbol_in_a_cell_never_overstates_the_verdict(cell: Cell, mark: str
     """Only an exhaustive result gets the plain tick."""
     from attrs import evolve
 
-    found = sites(max_states=1)
-    one = evolve(
-        found, properties=(("p", "always"),), as_it_is=evolve(found.as_it_is, cells=(cell,)), rows=()
+    report = sites(max_states=1)
+    reduced = evolve(
+        report, properties=(("p", "always"),), as_it_is=evolve(report.as_it_is, cells=(cell,)), rows=()
     )
-    lines = render(one).splitlines()
+    lines = render(reduced).splitlines()
     assert next(line.split()[1] for line in lines if line.startswith("p ")) == mark
 
 
@@ -179,13 +179,13 @@ def test_parallel_workers_fill_the_same_table(monkeypatch: pytest.MonkeyPatch) -
     """Each worker gets its assumption by name. A row that no worker finishes is undecided."""
 
     def side_by_side(function: Any, inputs: Any, *_: Any) -> Any:
-        return [function(one, lambda: False) for one in inputs][:-1]
+        return [function(input_, lambda: False) for input_ in inputs][:-1]
 
     monkeypatch.setattr(parallel_audit, "side_by_side", side_by_side)
     limits = Limits(engine="python", max_states=100)
     others = parallel_audit.make_parallel_checker("two-phase-commit", ("rms=2",), limits, lambda: False)
     model = TwoPhaseCommit(rms=2)
-    alone, spread = audit(model, limits=limits), audit(model, limits=limits, others=others)
-    assert len(alone.rows) > 1
-    assert spread.rows[:-1] == alone.rows[:-1]
+    single, spread = audit(model, limits=limits), audit(model, limits=limits, others=others)
+    assert len(single.rows) > 1
+    assert spread.rows[:-1] == single.rows[:-1]
     assert spread.rows[-1].stopped == "interrupted"

@@ -128,25 +128,25 @@ class Lamps(Model[State]):
         return self.ends()
 
 
-def looked_at(what: Model[Any] | Declaration) -> Result:
+def check_properties(subject: Model[Any] | Declaration) -> Result:
     """Check every property except deadlock freedom."""
-    return check(what, keep_going=True, engine="python", deadlock=False)
+    return check(subject, keep_going=True, engine="python", deadlock=False)
 
 
 def table(model: Model[Any]) -> dict[str, tuple[str, set[str]]]:
     """Map each assumption to its kind and the properties that fail without it."""
     return {
-        one.name: (
-            one.kind,
-            {p.name for p in looked_at(one.declaration).violated},
+        assumption.name: (
+            assumption.kind,
+            {p.name for p in check_properties(assumption.declaration).violated},
         )
-        for one in assumptions_of(model)
+        for assumption in assumptions_of(model)
     }
 
 
 def test_each_assumption_is_dropped_separately() -> None:
     """Only the properties that need it fail. The conclusion of a property is not an assumption."""
-    assert looked_at(Lamps()).holds
+    assert check_properties(Lamps()).holds
     assert table(Lamps()) == {
         "storms": ("constant", {"never_goes_out"}),
         "wind": ("constant", set()),
@@ -159,23 +159,25 @@ def test_each_assumption_is_dropped_separately() -> None:
 
 def test_a_dependent_assumption_is_dropped_together_with_its_prerequisite() -> None:
     """Wind has no effect without storms."""
-    found = {one.name: one.declaration.model for one in assumptions_of(Lamps())}
-    assert found["wind"] == Lamps(storms=True, wind=True)
-    assert "storms=true" in next(one.without for one in assumptions_of(Lamps()) if one.name == "wind")
+    by_name = {assumption.name: assumption.declaration.model for assumption in assumptions_of(Lamps())}
+    assert by_name["wind"] == Lamps(storms=True, wind=True)
+    assert "storms=true" in next(
+        assumption.without for assumption in assumptions_of(Lamps()) if assumption.name == "wind"
+    )
 
 
 def test_a_waived_assumption_is_listed_and_not_dropped_again() -> None:
     """Wind is listed only if storms are enabled."""
-    assert [(one.name, one.without) for one in waived_by(Lamps(storms=True))] == [
+    assert [(assumption.name, assumption.without) for assumption in waived_by(Lamps(storms=True))] == [
         ("storms=true", "a storm puts a lamp out")
     ]
     assert waived_by(Lamps()) == []
-    assert "storms" not in {one.name for one in assumptions_of(Lamps(storms=True))}
+    assert "storms" not in {assumption.name for assumption in assumptions_of(Lamps(storms=True))}
 
 
 def test_premises_of_properties_are_listed_after_fairness_assumptions() -> None:
     """Raft's elections have two of each, followed by three durable fields."""
-    names = [one.name for one in assumptions_of(RaftElections())]
+    names = [assumption.name for assumption in assumptions_of(RaftElections())]
     assert names[-7:-3] == [
         "votes_arrive",
         "election_timers_fire",
@@ -185,7 +187,9 @@ def test_premises_of_properties_are_listed_after_fairness_assumptions() -> None:
 
 
 def test_a_model_without_assumptions_has_none() -> None:
-    assert [one.kind for one in assumptions_of(TwoPhaseCommit()) if one.kind != "fairness"] == []
+    assert [
+        assumption.kind for assumption in assumptions_of(TwoPhaseCommit()) if assumption.kind != "fairness"
+    ] == []
 
 
 def test_an_unknown_name_gets_a_suggestion() -> None:
@@ -254,15 +258,19 @@ class Keepers(Keeper, Cluster[Node, Notes, None, Wake, None, None]):
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_field_that_loses_durability_is_reset_by_a_crash(engine: object) -> None:
     """Each field is tested separately on both engines. The relaxed model has crashes although the original has none."""
-    found = {one.name: one for one in assumptions_of(Keepers()) if one.kind == "durable"}
-    assert list(found) == ["kept", "other"]
+    by_name = {
+        assumption.name: assumption
+        for assumption in assumptions_of(Keepers())
+        if assumption.kind == "durable"
+    }
+    assert list(by_name) == ["kept", "other"]
     results = {
-        name: check(one.declaration, engine=engine, deadlock=False)  # type: ignore[arg-type]
-        for name, one in found.items()
+        name: check(assumption.declaration, engine=engine, deadlock=False)  # type: ignore[arg-type]
+        for name, assumption in by_name.items()
     }
     assert [prop.name for prop in results["kept"].violated] == ["counts_upwards"]
     assert not results["other"].violated
-    crashed = found["kept"].declaration.model
+    crashed = by_name["kept"].declaration.model
     assert crashed.crashes == 1  # type: ignore[attr-defined]
     node = Notes(kept=2, other=True, seen=True)
     me = next(iter(Keepers().every(Node)))
@@ -304,5 +312,5 @@ def test_the_default_determines_which_values_count_as_an_assumption(
 ) -> None:
     """A value at least as harsh as the relaxed one is not an assumption, whether harsher means larger or smaller."""
     model = Numbered(**constants)
-    assert [one.name for one in assumptions_of(model)] == assumed
+    assert [assumption.name for assumption in assumptions_of(model)] == assumed
     assert len(waived_by(model)) == 2 - len(assumed)

@@ -10,7 +10,7 @@ from checker.engine.declare import declare
 from checker.tools.diff.fault_model import FaultModel, find_weaker_faults
 from checker.tools.diff.same_property import PropertyMatcher
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.text_versions import IMPORTS, edited
+from tests.tools.diff.text_versions import IMPORTS, apply_edits
 
 SPEC = """
 MOST = 1
@@ -122,8 +122,8 @@ def match(folder: Path, old: str, new: str) -> PropertyMatcher:
 @pytest.mark.parametrize("case", [*WEAKENED, *KEPT])
 def test_weakened_assertions(tmp_path: Path, case: str) -> None:
     check, before, after = (text.replace("\n", "\n        ") for text in (WEAKENED | KEPT)[case])
-    old = IMPORTS + edited(SPEC, ("#check", check))
-    matcher = match(tmp_path, old, edited(old, (before, after)))
+    old = IMPORTS + apply_edits(SPEC, ("#check", check))
+    matcher = match(tmp_path, old, apply_edits(old, (before, after)))
     assert bool(matcher.weakened_assertions) == (case in WEAKENED)
 
 
@@ -140,8 +140,8 @@ def test_weakened_assertions(tmp_path: Path, case: str) -> None:
 def test_a_rename_beside_another_edit(
     tmp_path: Path, check: str, edits: list[tuple[str, str]], is_kept: bool
 ) -> None:
-    old = IMPORTS + edited(SPEC, ("#check", check))
-    matcher = match(tmp_path, old, edited(old, ("#before", "await step()"), *edits))
+    old = IMPORTS + apply_edits(SPEC, ("#check", check))
+    matcher = match(tmp_path, old, apply_edits(old, ("#before", "await step()"), *edits))
     assert bool(matcher.weakened_assertions) != is_kept
 
 
@@ -164,7 +164,7 @@ class Spec(Model[State]):
 
 @pytest.mark.parametrize(("limit", "weaker"), [("> 0", []), ("> 1", ["crash"])])
 def test_the_condition_of_a_fault_survives_renames(tmp_path: Path, limit: str, weaker: list[str]) -> None:
-    new = edited(FAULT, ("is_exposed", "may_crash"), ("hits", "strikes"), ("> 0", limit))
+    new = apply_edits(FAULT, ("is_exposed", "may_crash"), ("hits", "strikes"), ("> 0", limit))
     matcher = match(tmp_path, IMPORTS + FAULT, IMPORTS + new)
     assert [*find_weaker_faults(*map(FaultModel, matcher.code), matcher.renaming, matcher.same)] == weaker
 
@@ -194,5 +194,5 @@ class Spec(Model[State]):
     def leaves(self, s: State) -> None:
         s.leave()
 """
-    matcher = match(tmp_path, old, edited(old, ("#override", "def check(self) -> None: ...")))
+    matcher = match(tmp_path, old, apply_edits(old, ("#override", "def check(self) -> None: ...")))
     assert bool(matcher.weakened_assertions) != is_kept

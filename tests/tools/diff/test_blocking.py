@@ -96,10 +96,10 @@ def test_each_version_configures_its_own_django():
         Path(f"{name}.py").write_text(source)
     commit()
     Path("views.py").write_text(views.replace("=True", "=False"))
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-m", "quorate", "diff", "HEAD"], capture_output=True, text=True, check=False
     )
-    assert (done.returncode, "counts_all" in done.stdout) == (1, True), done.stdout + done.stderr
+    assert (result.returncode, "counts_all" in result.stdout) == (1, True), result.stdout + result.stderr
 
 
 def test_only_tests_are_left_out_of_the_functions_that_a_framework_may_call(monkeypatch):
@@ -114,8 +114,8 @@ def test_only_tests_are_left_out_of_the_functions_that_a_framework_may_call(monk
         listed = list_functions(cls)
         monkeypatch.setattr(gc, "get_objects", None)  # the heap is scanned only once
         assert list_functions(cls) == listed
-    tests = [each for each in listed if each.__name__.startswith("test")]
-    assert {(Path(each.__code__.co_filename).stem, each.__name__) for each in tests} == {
+    tests = [item for item in listed if item.__name__.startswith("test")]
+    assert {(Path(test.__code__.co_filename).stem, test.__name__) for test in tests} == {
         ("views", "test_connection"),
         *((module, "testimonials") for module in ("views", "test_views", "spec")),
     }

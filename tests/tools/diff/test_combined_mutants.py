@@ -25,10 +25,10 @@ TURNS = load_file(Path(__file__).parent / "turns.py").CarefulTurns
 MUTANTS = dict(enumerate(mutants_of(TURNS), 1))
 
 
-def seen(model: Any, engine: str) -> tuple[Any, ...]:
+def summarise_search(model: Any, engine: str) -> tuple[Any, ...]:
     """Search without symmetry, and return the state counts, the violations and the action counts."""
-    found = check(model, engine=engine, symmetry=False, keep_going=True)  # type: ignore[arg-type]
-    return found.states, [one.name for one in found.violated], [one.taken for one in found.actions]
+    result = check(model, engine=engine, symmetry=False, keep_going=True)  # type: ignore[arg-type]
+    return result.states, [prop.name for prop in result.violated], [action.taken for action in result.actions]
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
@@ -37,12 +37,12 @@ def test_a_joined_model_behaves_like_each_of_its_mutants(engine: str) -> None:
     together = select_joinable(TURNS, MUTANTS, {})
     assert len(together) > 5
     family = build_schema(TURNS, together)
-    assert seen(family(), engine) == seen(TURNS(), "python")
+    assert summarise_search(family(), engine) == summarise_search(TURNS(), "python")
     different = 0
     for number, mutant in together.items():
-        expected = seen(mutated(TURNS, [mutant])(), "python")
-        assert seen(family(**{RUNNING_MUTANT: number}), engine) == expected
-        different += expected != seen(TURNS(), "python")
+        expected = summarise_search(mutated(TURNS, [mutant])(), "python")
+        assert summarise_search(family(**{RUNNING_MUTANT: number}), engine) == expected
+        different += expected != summarise_search(TURNS(), "python")
     assert different > 3
 
 
@@ -64,12 +64,12 @@ def test_methods_of_a_generic_base_can_be_joined(cls: type) -> None:
 
 def test_a_mutant_that_does_not_compile_does_not_exclude_others() -> None:
     """Only that mutant is left out, along with those of conditions that narrow a type."""
-    (later,) = [one for one in steps_of(PaxosNodes) if one.name == "later"]
+    (later,) = [step for step in steps_of(PaxosNodes) if step.name == "later"]
     mutants = dict(enumerate(mutants_of(PaxosNodes, [later]), 1))
     unsupported = ast.parse("id(one) > 0", mode="eval").body
     mutants[len(mutants) + 1] = evolve(
         mutants[len(mutants)], text="unsupported", rewrite=lambda _: unsupported
     )
     joined = select_joinable(PaxosNodes, mutants, {})
-    left_out = {one.text for number, one in mutants.items() if number not in joined}
+    left_out = {mutant.text for number, mutant in mutants.items() if number not in joined}
     assert left_out == {"unsupported", "one is None", "other is None", "one is None or other is None"}

@@ -11,7 +11,7 @@ from checker.report.difference import format_headline, render
 from checker.report.difference_report import DifferenceReport
 from tests.tools.diff.test_diff import TICKETS
 from tests.tools.diff.test_rolling import GREETS
-from tests.tools.diff.text_versions import compare, edited, outcomes
+from tests.tools.diff.text_versions import apply_edits, compare, outcomes
 
 Edits = tuple[tuple[str, str], ...]
 
@@ -75,7 +75,7 @@ class Payments(Model[State]):
     #model
 '''
 DEDUPLICATES: Edits = (("charged=s.charged + 1", "charged=s.charged + (0 if s.answered else 1)"),)
-FIXED = edited(PAYMENTS, *DEDUPLICATES)
+FIXED = apply_edits(PAYMENTS, *DEDUPLICATES)
 
 FIXES: dict[str, Edits] = {
     "a condition": DEDUPLICATES,
@@ -104,7 +104,7 @@ FIXES: dict[str, Edits] = {
 
 @pytest.mark.parametrize("fix", FIXES)
 def test_a_gained_property_is_evidence(tmp_path: Path, fix: str) -> None:
-    difference = compare(tmp_path, PAYMENTS, edited(PAYMENTS, *FIXES[fix]), "Payments")
+    difference = compare(tmp_path, PAYMENTS, apply_edits(PAYMENTS, *FIXES[fix]), "Payments")
     assert (difference.exit_code, format_headline(difference)) == (
         0,
         "nothing is lost; charged_once is gained",
@@ -129,7 +129,7 @@ SAFETY = {
 
 @pytest.mark.parametrize("change", OBSERVED)
 def test_a_safe_change_passes(tmp_path: Path, change: str) -> None:
-    difference = compare(tmp_path, FIXED, edited(FIXED, *OBSERVED[change]), "Payments")
+    difference = compare(tmp_path, FIXED, apply_edits(FIXED, *OBSERVED[change]), "Payments")
     assert (difference.exit_code, outcomes(difference)) == (0, {})
     data = json.loads(DifferenceReport((difference,)).json())
     assert data["safety"] == SAFETY.get(change, "tested")
@@ -160,19 +160,19 @@ REFACTORINGS: dict[str, Edits] = {
 
 @pytest.mark.parametrize("change", REFACTORINGS)
 def test_a_refactoring_is_the_same_program(tmp_path: Path, change: str) -> None:
-    difference = compare(tmp_path, FIXED, edited(FIXED, *REFACTORINGS[change]), "Payments")
+    difference = compare(tmp_path, FIXED, apply_edits(FIXED, *REFACTORINGS[change]), "Payments")
     assert (difference.exit_code, difference.same_steps) == (0, True)
 
 
 def test_a_number_in_place_of_a_bound_is_no_refactoring(tmp_path: Path) -> None:
     """With the default of the bound both versions compile to the same program."""
-    old = edited(
+    old = apply_edits(
         FIXED,
         ("Between(0, 4)", "Between(0, 'most')"),
         ("#model", "most: int = 4\n    @action\n    def skips(self, s: State, to: Annotated[int, Between(0, 'most')]) -> State:\n"
          "        return evolve(s, logged=to)"),
     )  # fmt: skip
-    new = edited(old, ("to: Annotated[int, Between(0, 'most')]", "to: Annotated[int, Between(0, 4)]"))
+    new = apply_edits(old, ("to: Annotated[int, Between(0, 'most')]", "to: Annotated[int, Between(0, 4)]"))
     assert not compare(tmp_path, old, new, "Payments").same_steps
 
 
@@ -196,13 +196,13 @@ UNOBSERVED: dict[str, Edits] = {
 
 @pytest.mark.parametrize("change", UNOBSERVED)
 def test_a_harmless_change_that_runs_passes(tmp_path: Path, change: str) -> None:
-    difference = compare(tmp_path, FIXED, edited(FIXED, *UNOBSERVED[change]), "Payments")
+    difference = compare(tmp_path, FIXED, apply_edits(FIXED, *UNOBSERVED[change]), "Payments")
     assert (difference.exit_code, difference.same_steps, difference.changed_lines > 0) == (0, False, True)
 
 
 def test_a_fix_that_breaks_something_else_says_both(tmp_path: Path) -> None:
     difference = compare(
-        tmp_path, PAYMENTS, edited(PAYMENTS, ("charged=s.charged + 1", "charged=0")), "Payments"
+        tmp_path, PAYMENTS, apply_edits(PAYMENTS, ("charged=s.charged + 1", "charged=0")), "Payments"
     )
     assert difference.exit_code == 1
     assert format_headline(difference) == "NOT safe: done_means_paid is lost; charged_once is gained"
@@ -213,13 +213,13 @@ def test_a_fix_that_stops_all_progress_loses_liveness(tmp_path: Path) -> None:
         "        return evolve(s, queue=s.queue - {m}",
         "        if s.attempts > 1:\n            return None\n        return evolve(s, queue=s.queue - {m}",
     )
-    difference = compare(tmp_path, PAYMENTS, edited(PAYMENTS, stalls), "Payments")
+    difference = compare(tmp_path, PAYMENTS, apply_edits(PAYMENTS, stalls), "Payments")
     assert (difference.exit_code, outcomes(difference)["terminates"]) == (1, "lost")
 
 
 def test_half_a_fix_names_what_still_fails(tmp_path: Path) -> None:
-    hasty = edited(PAYMENTS, ("s.answered and s.phase", "s.phase"))
-    difference = compare(tmp_path, hasty, edited(hasty, *DEDUPLICATES), "Payments")
+    hasty = apply_edits(PAYMENTS, ("s.answered and s.phase", "s.phase"))
+    difference = compare(tmp_path, hasty, apply_edits(hasty, *DEDUPLICATES), "Payments")
     assert difference.exit_code == 0
     assert (
         format_headline(difference) == "nothing is lost; charged_once is gained; done_means_paid still fails"
@@ -228,7 +228,7 @@ def test_half_a_fix_names_what_still_fails(tmp_path: Path) -> None:
 
 def test_a_property_that_fails_anyway_tests_no_new_behaviour(tmp_path: Path) -> None:
     change = UNOBSERVED["a counter under a condition"]
-    difference = compare(tmp_path, PAYMENTS, edited(PAYMENTS, *change), "Payments")
+    difference = compare(tmp_path, PAYMENTS, apply_edits(PAYMENTS, *change), "Payments")
     assert difference.exit_code == 3
     assert format_headline(difference).endswith("; charged_once still fails")
 
@@ -248,14 +248,14 @@ def test_a_property_that_fails_anyway_tests_no_new_behaviour(tmp_path: Path) -> 
 def test_a_step_is_explained_by_the_same_action_of_the_other_version(
     tmp_path: Path, change: Edits, expected: str
 ) -> None:
-    difference = compare(tmp_path, FIXED, edited(FIXED, *change), "Payments")
+    difference = compare(tmp_path, FIXED, apply_edits(FIXED, *change), "Payments")
     assert expected in " ".join(render(difference).split())
     assert not any(side.why[-1].endswith(":") for side in (difference.only_new, difference.only_old) if side)
 
 
 def test_a_step_that_needs_larger_bounds_is_explained_with_them(tmp_path: Path) -> None:
-    old = edited(TICKETS, ("] = 3", "] = 2"))
-    new = edited(
+    old = apply_edits(TICKETS, ("] = 3", "] = 2"))
+    new = apply_edits(
         old, ("s.served >= s.given:", "s.served >= s.given and (s.given != 2 or s.served == self.most):")
     )
     difference = compare(tmp_path, old, new, "Tickets")
@@ -263,7 +263,7 @@ def test_a_step_that_needs_larger_bounds_is_explained_with_them(tmp_path: Path) 
     assert any("in the old version, serves is not enabled" in text for text in difference.only_new.why)
 
 
-BALLOTS = edited(
+BALLOTS = apply_edits(
     Path(__file__).with_name("ballots.py").read_text().partition("@frozen\nclass NextTerm")[0],
     ("Size[Node] = 3", "Size[Node] = 2"),
     ("@always", "@final\n    def may_end(self, w: World) -> bool:\n        return True\n\n    @always"),
@@ -282,14 +282,14 @@ PROTOCOL_CHANGES: dict[str, tuple[Edits, int]] = {
 @pytest.mark.parametrize("change", PROTOCOL_CHANGES)
 def test_changes_to_a_node_protocol(tmp_path: Path, change: str) -> None:
     edits, code = PROTOCOL_CHANGES[change]
-    difference = compare(tmp_path, BALLOTS, edited(BALLOTS, *edits), "Ballots")
+    difference = compare(tmp_path, BALLOTS, apply_edits(BALLOTS, *edits), "Ballots")
     assert (difference.exit_code, difference.still_failing, difference.undecided) == (code, (), ())
 
 
 def test_a_property_that_still_fails_hides_no_loss_with_larger_bounds(tmp_path: Path) -> None:
     failing = "@always\n    def few(self, s: State) -> bool:\n        return s.given < 1\n\n    @always"
-    old = edited(TICKETS, ("] = 3", "] = 2"), ("@always", failing))
-    new = edited(
+    old = apply_edits(TICKETS, ("] = 3", "] = 2"), ("@always", failing))
+    new = apply_edits(
         old, ("s.served >= s.given:", "s.served >= s.given and (s.given != 2 or s.served == self.most):")
     )
     difference = compare(tmp_path, old, new, "Tickets")
@@ -301,6 +301,8 @@ def test_a_property_that_still_fails_hides_no_loss_with_larger_bounds(tmp_path: 
 
 def test_a_property_that_nothing_tests_any_more_is_inconclusive(tmp_path: Path) -> None:
     guarded = "@always\n    def late(self, s: State) -> bool:\n        return s.attempts != 2 or s.logged < 3"
-    old = edited(FIXED, ("#model", guarded))
-    difference = compare(tmp_path, old, edited(old, ("or s.attempts == 2", "or s.attempts == 1")), "Payments")
+    old = apply_edits(FIXED, ("#model", guarded))
+    difference = compare(
+        tmp_path, old, apply_edits(old, ("or s.attempts == 2", "or s.attempts == 1")), "Payments"
+    )
     assert (difference.exit_code, outcomes(difference)) == (3, {"late": "vacuous"})

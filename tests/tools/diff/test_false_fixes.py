@@ -12,7 +12,7 @@ from checker.result.difference import Difference, Obstacle
 from checker.tools.diff import confirmation
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.text_versions import compare, edited, outcomes
+from tests.tools.diff.text_versions import apply_edits, compare, outcomes
 
 RETRY = """
 ATTEMPTS = 1
@@ -45,7 +45,7 @@ class Spec(Model[State]):
         return s.store.saved
 """
 FOREVER = ("for _ in range(ATTEMPTS)", "while True")
-FLAKY = edited(
+FLAKY = apply_edits(
     RETRY,
     ("    timeouts: int = 1\n", ""),
     ("#field", "failures_left: int = 1"),
@@ -87,17 +87,17 @@ FENCED = ("s.stale = s.revoked", "s.stale = False")
 OWN_TIME = (("clock: Clock", "now: int = 0"), ("s.clock.time()", "s.now"))
 CLOCKS = {
     "default": LEASE,
-    "draft initial": edited(
+    "draft initial": apply_edits(
         LEASE, ("#model", "@initial\n    def begin(self, s: State) -> None:\n        s.clock.horizon = 2")
     ),
-    "returned initial": edited(
+    "returned initial": apply_edits(
         LEASE, ("#model", "@initial\n    def begin(self, stale: bool) -> State | None:\n"
                 "        return None if stale else State(clock=Clock(horizon=2))")
     ),
-    "in a dict": edited(
+    "in a dict": apply_edits(
         LEASE, ("clock: Clock", "clocks: dict[str, Clock] = {'a': Clock()}"), ("s.clock.", "s.clocks['a'].")
     ),
-    "own constant": edited(
+    "own constant": apply_edits(
         LEASE, *OWN_TIME, ("#model", "end: int = 2"), ("s.clock.tick()", "if s.now < self.end:\n            s.now += 1")
     ),
 }  # fmt: skip
@@ -132,7 +132,7 @@ class Spec(Model[State]):
     def arrives(self, s: State) -> bool:
         return s.lost < s.sent or not s.over
 """
-UNMARKED = edited(RESEND, ("(fault=True)", ""), ("lost", "eaten"))
+UNMARKED = apply_edits(RESEND, ("(fault=True)", ""), ("lost", "eaten"))
 
 PAYMENTS = """
 class State(Shared):
@@ -165,7 +165,7 @@ class Spec(Model[State]):
 
 def change(folder: Path, text: str, *edits: tuple[str, str]) -> Difference:
     """Compare a spec with an edited copy."""
-    return compare(folder, text, edited(text, *edits), "Spec")
+    return compare(folder, text, apply_edits(text, *edits), "Spec")
 
 
 def obstacles(diff: Difference) -> list[Obstacle | None]:
@@ -181,15 +181,15 @@ MOVED = {
     "a fault action with its own budget": (RESEND, ("copies: int = 1", "copies: int = 6")),
     "an unmarked fault": (UNMARKED, ("copies: int = 1", "copies: int = 2")),
     "an unmarked fault with a lower budget": (
-        edited(UNMARKED, ("int = 1", "int = 2")),
+        apply_edits(UNMARKED, ("int = 1", "int = 2")),
         ("budget: int = 2", "budget: int = 1"),
     ),
     "an unmarked budget of a service": (
-        edited(FLAKY, ("failures_left", "hiccups")),
+        apply_edits(FLAKY, ("failures_left", "hiccups")),
         ("ATTEMPTS = 1", "ATTEMPTS = 2"),
     ),
     "a budget in a type": (
-        edited(
+        apply_edits(
             RESEND,
             ("lost: Annotated[int, Between(0, 30)]", "lost: Annotated[int, Between(0, 'budget')]"),
             ("s.lost >= self.budget or ", ""),
@@ -214,17 +214,17 @@ FIXES = {
     "fencing with its own time": (CLOCKS["own constant"], FENCED),
     "fencing, with a lease beyond the horizon": (LEASE, FENCED, LONGER),
     "a restart that only the recheck injects": (
-        edited(RETRY, ("@process", "@process(restart=True)")),
+        apply_edits(RETRY, ("@process", "@process(restart=True)")),
         FOREVER,
     ),
-    "a handler": (edited(RETRY, FOREVER, ("TimeoutError", "KeyError")), ("KeyError", "TimeoutError")),
+    "a handler": (apply_edits(RETRY, FOREVER, ("TimeoutError", "KeyError")), ("KeyError", "TimeoutError")),
     "no more giving up": (
-        edited(RETRY, ("    pass", "    pass\n        raise RuntimeError")),
+        apply_edits(RETRY, ("    pass", "    pass\n        raise RuntimeError")),
         FOREVER,
         ("raise RuntimeError", ""),
     ),
     "a declared tolerance": (
-        edited(RETRY, ("timeouts: int", "timeouts: Annotated[int, Between(0, 1)]")),
+        apply_edits(RETRY, ("timeouts: int", "timeouts: Annotated[int, Between(0, 1)]")),
         ("ATTEMPTS = 1", "ATTEMPTS = 2"),
     ),
 }
@@ -258,13 +258,13 @@ def test_weaker_fault_model_is_not_a_fix(tmp_path: Path, case: str) -> None:
 NO_ROUNDS = ("range(3)", "range(0)")
 IDLE = {
     "no rounds": ("payer", PAYMENTS, NO_ROUNDS),
-    "other work remains": ("paid", edited(PAYMENTS, ("#end", "s.done = True")), NO_ROUNDS),
+    "other work remains": ("paid", apply_edits(PAYMENTS, ("#end", "s.done = True")), NO_ROUNDS),
     "an early return": ("payer", PAYMENTS, ("#guard", "return")),
     "no rival": ("closer", PAYMENTS, ("s.closed = True", "await step()")),
-    "a certain violation": ("paid", edited(PAYMENTS, ("not s.overdrawn", "s.paid < 3")), NO_ROUNDS),
+    "a certain violation": ("paid", apply_edits(PAYMENTS, ("not s.overdrawn", "s.paid < 3")), NO_ROUNDS),
     "no violation": (
         "paid",
-        edited(PAYMENTS, ("at_end", "always"), ("not s.overdrawn", "s.paid < 4")),
+        apply_edits(PAYMENTS, ("at_end", "always"), ("not s.overdrawn", "s.paid < 4")),
         NO_ROUNDS,
     ),
     "a disabled action": ("eat", UNMARKED, ("if s.eaten >=", "if s.over or s.eaten >=")),
@@ -305,7 +305,7 @@ class Spec(Model[State]):
     def no_lost_update(self, s: State) -> bool:
         return s.count == s.finished
 """
-SYMMETRIC_RACE = edited(RACE, ("#size", "workers: Size[Worker] = 2"), ("me: bool", "me: Worker"))
+SYMMETRIC_RACE = apply_edits(RACE, ("#size", "workers: Size[Worker] = 2"), ("me: bool", "me: Worker"))
 
 
 @pytest.mark.parametrize(("guard", "idle"), [("me", "worker(True)"), ("not me", "worker(False)")])
@@ -338,7 +338,7 @@ def test_lock_leaves_no_instance_idle(tmp_path: Path, text: str, guard: str) -> 
 def test_selection_does_not_hide_an_avoided_end(
     tmp_path: Path, edit: tuple[str, str], obstacle: Obstacle | None
 ) -> None:
-    diff = compare(tmp_path, PAYMENTS, edited(PAYMENTS, edit), "Spec", ["covered"])
+    diff = compare(tmp_path, PAYMENTS, apply_edits(PAYMENTS, edit), "Spec", ["covered"])
     assert (diff.exit_code, obstacles(diff)) == (3 if obstacle else 0, [obstacle])
 
 
@@ -349,17 +349,19 @@ def test_removed_work_in_a_large_model(tmp_path: Path, monkeypatch: pytest.Monke
 
 def test_restricted_action_is_named(tmp_path: Path) -> None:
     diff = change(
-        tmp_path, edited(UNMARKED, ("int = 1", "int = 2")), ("if s.eaten >=", "if s.over or s.eaten >=")
+        tmp_path, apply_edits(UNMARKED, ("int = 1", "int = 2")), ("if s.eaten >=", "if s.over or s.eaten >=")
     )
     assert "`eat` has lost steps" in DifferenceReport((diff,)).text()
 
 
 def test_unmarked_literal_budget_leaves_gain_unconfirmed(tmp_path: Path) -> None:
-    diff = change(tmp_path, edited(UNMARKED, ("self.budget", "1")), ("copies: int = 1", "copies: int = 2"))
+    diff = change(
+        tmp_path, apply_edits(UNMARKED, ("self.budget", "1")), ("copies: int = 1", "copies: int = 2")
+    )
     assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
 
 
-FAILS_ONCE = edited(
+FAILS_ONCE = apply_edits(
     FLAKY,
     ("failures_left: int = 1", "is_shaky: bool = True"),
     ("self.failures_left > 0", "self.is_shaky"),
@@ -368,11 +370,11 @@ FAILS_ONCE = edited(
 ONE_SHOT = {
     "a choice": (FAILS_ONCE, ("ATTEMPTS = 1", "ATTEMPTS = 2")),
     "an exception": (
-        edited(FAILS_ONCE, (" and choose([True, False])", "")),
+        apply_edits(FAILS_ONCE, (" and choose([True, False])", "")),
         ("ATTEMPTS = 1", "ATTEMPTS = 2"),
     ),
     "an action": (
-        edited(
+        apply_edits(
             RESEND,
             ("over: bool = False", "over: bool = False\n    has_eaten: bool = False"),
             ("s.lost >= self.budget", "s.has_eaten"),
@@ -399,7 +401,7 @@ def test_vote_is_a_fix_for_a_faulty_minority() -> None:
 
 
 def test_literal_horizon_leaves_gain_unconfirmed(tmp_path: Path) -> None:
-    diff = change(tmp_path, edited(CLOCKS["own constant"], ("self.end", "2")), LONGER)
+    diff = change(tmp_path, apply_edits(CLOCKS["own constant"], ("self.end", "2")), LONGER)
     assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
 
 
@@ -413,7 +415,7 @@ def test_number_beyond_the_budget_leaves_gain_unconfirmed(
 
 
 def test_field_that_no_step_changes_belongs_to_the_property(tmp_path: Path) -> None:
-    old = edited(
+    old = apply_edits(
         RETRY,
         ("#field", "lax: bool = False"),
         ("return s.store.saved", "return s.store.saved or s.store.lax"),

@@ -41,10 +41,10 @@ def commit() -> None:
 
 def diff(*arguments: str) -> tuple[int, str]:
     importlib.invalidate_caches()  # as in a new process
-    done = CliRunner().invoke(group, ["diff", *(arguments or ["HEAD"])])
-    if done.stdout and "--format" not in arguments:
-        assert done.stdout.splitlines()[-1].startswith(format_verdict_line(done.exit_code, ""))
-    return done.exit_code, done.stdout
+    result = CliRunner().invoke(group, ["diff", *(arguments or ["HEAD"])])
+    if result.stdout and "--format" not in arguments:
+        assert result.stdout.splitlines()[-1].startswith(format_verdict_line(result.exit_code, ""))
+    return result.exit_code, result.stdout
 
 
 def assert_lost(*arguments: str) -> None:
@@ -52,7 +52,7 @@ def assert_lost(*arguments: str) -> None:
     code, text = diff(*arguments, "--format", "json") if arguments else diff("HEAD", "--format", "json")
     assert code == 1, text
     report = json.loads(text)
-    properties = [prop for each in report.get("differences", [report]) for prop in each["properties"]]
+    properties = [prop for entry in report.get("differences", [report]) for prop in entry["properties"]]
     assert ("small", "lost") in [(prop["name"], prop["outcome"]) for prop in properties]
 
 
@@ -193,8 +193,8 @@ def test_scripts_are_not_run():
     write("run.py", "from checker import check\nfrom s import Counter\nresult = check(Counter())\n")
     write("tables.py", "from django.db import models\nclass User(models.Model): pass\n")
     write("test_s.py", "import unittest, quorate\nclass Test(unittest.TestCase): pass\n")
-    found = discover(Path.cwd(), os.listdir())
-    assert (found.specs, found.uncertain) == ({"s.py"}, {})
+    specs = discover(Path.cwd(), os.listdir())
+    assert (specs.specs, specs.uncertain) == ({"s.py"}, {})
 
 
 TWO = spec(limit=3) + model("Other", limit=3)

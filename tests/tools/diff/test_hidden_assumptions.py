@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from checker.report.difference import format_headline, render
-from tests.tools.diff.text_versions import compare, edited, outcomes
+from tests.tools.diff.text_versions import apply_edits, compare, outcomes
 
 WORKER = """
 @frozen
@@ -34,7 +34,7 @@ def action(name: str, result: str, options: str = "fair='weak'") -> str:
     return f"\n    @action({options})\n    def {name}(self, s: State, last: bool) -> State | None:\n        return {result}\n"
 
 
-def assuming(formula: str) -> str:
+def fairness_source(formula: str) -> str:
     return f"\n    @fairness\n    def fair(self) -> Formula:\n        return {formula}\n"
 
 
@@ -46,14 +46,16 @@ STRONGER = {
     "the useful half is added": (WHOLE, action("works", BLINK) + action("finishes", FINISH)),
     "a fair copy": (UNFAIR, UNFAIR + action("finishes", FINISH)),
     "a split in a formula": (
-        UNFAIR + assuming("weakly_fair(self.works)"),
-        action("works", FINISH, "") + action("blinks", BLINK, "") + assuming("weakly_fair(self.works)"),
+        UNFAIR + fairness_source("weakly_fair(self.works)"),
+        action("works", FINISH, "")
+        + action("blinks", BLINK, "")
+        + fairness_source("weakly_fair(self.works)"),
     ),
     "a formula over both": (
         action("works", FINISH, ""),
         action("works", FINISH, "")
         + action("idles", f"{BLINK} if s.done else None", "")
-        + assuming("weakly_fair(taken(self.works) | taken(self.idles))"),
+        + fairness_source("weakly_fair(taken(self.works) | taken(self.idles))"),
     ),
 }
 
@@ -62,8 +64,8 @@ STRONGER = {
 @pytest.mark.parametrize("change", STRONGER)
 def test_stronger_fairness_gains_nothing(tmp_path: Path, change: str, field: str) -> None:
     old, new = STRONGER[change]
-    difference = compare(tmp_path, WORKER + old, edited(WORKER, ("#field", field)) + new, "Worker")
-    assert (difference.exit_code, [one.name for one in difference.still_failing]) == (3, ["ends"])
+    difference = compare(tmp_path, WORKER + old, apply_edits(WORKER, ("#field", field)) + new, "Worker")
+    assert (difference.exit_code, [prop.name for prop in difference.still_failing]) == (3, ["ends"])
 
 
 def test_a_split_hides_no_loss(tmp_path: Path) -> None:
@@ -94,7 +96,8 @@ def test_a_split_that_the_old_fairness_covers_keeps_the_property(tmp_path: Path)
     "added",
     [
         action("finishes", FINISH),
-        action("finishes", FINISH, "") + assuming("weakly_fair(self.finishes, where=lambda s, last: last)"),
+        action("finishes", FINISH, "")
+        + fairness_source("weakly_fair(self.finishes, where=lambda s, last: last)"),
     ],
     ids=["decorator", "formula"],
 )
@@ -129,23 +132,23 @@ class Counter(Model[State]):
 WEAKER = ("not s.bad and", "(not s.bad or s.n > 2) and")
 
 
-@pytest.mark.parametrize(("start", "most"), [(2, 3), (4, 6)])
-def test_the_old_definition_is_checked_at_larger_bounds(tmp_path: Path, start: int, most: int) -> None:
-    new = edited(COUNTER, WEAKER, ("0, False)", f"0, {start} <= s.n < self.most)"))
+@pytest.mark.parametrize(("start", "limit"), [(2, 3), (4, 6)])
+def test_the_old_definition_is_checked_at_larger_bounds(tmp_path: Path, start: int, limit: int) -> None:
+    new = apply_edits(COUNTER, WEAKER, ("0, False)", f"0, {start} <= s.n < self.most)"))
     difference = compare(tmp_path, COUNTER, new, "Counter")
     assert (difference.exit_code, outcomes(difference)) == (1, {"is_good": "lost"})
-    assert dict(difference.constants) == {"most": most}
+    assert dict(difference.constants) == {"most": limit}
     assert "is_good, as the old version defines it" in render(difference, width=200)
 
 
 def test_an_old_definition_that_fails_in_both_at_larger_bounds_is_not_lost(tmp_path: Path) -> None:
-    old = edited(COUNTER, ("0, False)", "0, 2 <= s.n < self.most)"))
-    difference = compare(tmp_path, old, edited(old, WEAKER), "Counter")
+    old = apply_edits(COUNTER, ("0, False)", "0, 2 <= s.n < self.most)"))
+    difference = compare(tmp_path, old, apply_edits(old, WEAKER), "Counter")
     assert (difference.exit_code, outcomes(difference)) == (3, {"is_good": "restated"})
 
 
 def test_an_old_definition_reads_the_raised_bound(tmp_path: Path) -> None:
     difference = compare(
-        tmp_path, COUNTER, edited(COUNTER, ("s.n <= self.most", "self.most >= s.n")), "Counter"
+        tmp_path, COUNTER, apply_edits(COUNTER, ("s.n <= self.most", "self.most >= s.n")), "Counter"
     )
     assert (difference.exit_code, outcomes(difference)) == (0, {})

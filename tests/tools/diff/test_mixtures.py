@@ -19,10 +19,10 @@ CHANGES = load_file(Path(__file__).parent / "raft_changes.py")
 TRUSTS, EMPTY = CHANGES.FollowerTrustsCommit, CHANGES.EmptyHeartbeats
 
 
-def changed(old: type, new: type) -> set[str]:
+def changed_method_names(old: type, new: type) -> set[str]:
     """Return the names of the methods whose own code differs."""
     same = SameCode()
-    called = {one.name for cls in (old, new) for one in steps_of(cls)}
+    called = {step.name for cls in (old, new) for step in steps_of(cls)}
     return {
         name
         for name in called
@@ -33,36 +33,36 @@ def changed(old: type, new: type) -> set[str]:
 
 def test_changed_methods_are_those_whose_own_code_differs() -> None:
     """A method that only one version has is changed. A method that merely calls a changed one is not."""
-    assert changed(Raft, RaftVotesTwice) == {"may_vote_for"}
-    assert changed(TRUSTS, EMPTY) == {"timeout", "request", "on_append_entries", "beat"}
-    assert changed(Raft, Raft) == set()
+    assert changed_method_names(Raft, RaftVotesTwice) == {"may_vote_for"}
+    assert changed_method_names(TRUSTS, EMPTY) == {"timeout", "request", "on_append_entries", "beat"}
+    assert changed_method_names(Raft, Raft) == set()
 
 
 def test_a_mixture_of_two_safe_versions_is_unsafe() -> None:
     """A follower that trusts the commit index, and a leader whose heartbeats are empty (copycat #265)."""
     mixture = mixed(TRUSTS, EMPTY, SameCode())
-    found = check(mixture(crashes=0), properties=["state_machine_safety"], deadlock=False)
-    assert [len(one.trace.steps) - 1 for one in found.violated] == [12]
+    result = check(mixture(crashes=0), properties=["state_machine_safety"], deadlock=False)
+    assert [len(prop.trace.steps) - 1 for prop in result.violated] == [12]
     assert check(mixture(crashes=0, **{OLD_NODES: frozenset()}), max_depth=13, engine="native").violated == ()
 
 
 @pytest.mark.parametrize("old", [frozenset(), frozenset({Node(1), Node(2), Node(3)})])
 def test_a_mixture_of_one_version_has_the_states_and_steps_of_that_version(old: frozenset[Node]) -> None:
     mixture = mixed(TRUSTS, EMPTY, SameCode())
-    alone = (TRUSTS if old else EMPTY)(crashes=0, max_term=1)
-    found = check(
+    unmixed = (TRUSTS if old else EMPTY)(crashes=0, max_term=1)
+    result = check(
         mixture(crashes=0, max_term=1, **{OLD_NODES: old}), symmetry=False, properties=["log_matching"]
     )
-    expected = check(alone, symmetry=False, properties=["log_matching"])
-    assert found.states == expected.states
-    assert [one.taken for one in found.actions] == [one.taken for one in expected.actions]
+    expected = check(unmixed, symmetry=False, properties=["log_matching"])
+    assert result.states == expected.states
+    assert [action.taken for action in result.actions] == [action.taken for action in expected.actions]
 
 
 def test_an_intermediate_release_has_methods_of_both_versions() -> None:
     """Methods that are not named keep their old code."""
     between = patched(TRUSTS, EMPTY, ["on_append_entries"])
-    assert changed(between, TRUSTS) == {"on_append_entries"}
-    assert "timeout" in changed(between, EMPTY)
+    assert changed_method_names(between, TRUSTS) == {"on_append_entries"}
+    assert "timeout" in changed_method_names(between, EMPTY)
 
 
 def compare_steps(old, new, states):
@@ -71,12 +71,12 @@ def compare_steps(old, new, states):
     return steps.compare()
 
 
-@pytest.mark.parametrize(("here", "there", "steps"), [(EMPTY, TRUSTS, 4), (TRUSTS, EMPTY, 5)])
+@pytest.mark.parametrize(("first", "second", "steps"), [(EMPTY, TRUSTS, 4), (TRUSTS, EMPTY, 5)])
 def test_the_trace_ends_at_the_first_step_that_the_other_version_lacks(
-    here: type, there: type, steps: int
+    first: type, second: type, steps: int
 ) -> None:
     """Only the new leader sends an entry at once; only the old heartbeat carries entries."""
-    assert compare_steps(there(crashes=0), here(crashes=0), 3_000)[0].steps == steps
+    assert compare_steps(second(crashes=0), first(crashes=0), 3_000)[0].steps == steps
 
 
 def test_a_version_does_not_differ_from_itself() -> None:

@@ -65,10 +65,10 @@ class ServesOnceMore(Serves):
 def test_an_assumption_that_only_the_new_version_needs_is_named(tmp_path: Path) -> None:
     file = tmp_path / "clerk.py"
     file.write_text(WAITS)
-    asked = ["diff", f"{file}:Serves", f"{file}:ServesRested", "--assumptions"]
-    text = CliRunner().invoke(group, asked).output
+    command = ["diff", f"{file}:Serves", f"{file}:ServesRested", "--assumptions"]
+    text = CliRunner().invoke(group, command).output
     assert "only the new version needs `rests`" in " ".join(text.split())
-    (need,) = json.loads(CliRunner().invoke(group, [*asked, "--format", "json"]).output)["needs"]
+    (need,) = json.loads(CliRunner().invoke(group, [*command, "--format", "json"]).output)["needs"]
     assert (need["kind"], need["properties"]) == ("fairness", ["all_are_served"])
 
 

@@ -212,20 +212,22 @@ def test_processes_and_what_they_call_are_mutated(write: Write) -> None:
     """A method that a property calls is not, and the original code is restored."""
     spec = write("spec.py", WHOLE)
     tried = mutate(MutationRequest(spec, at_once=1)).tried
-    fates = {(one.method, one.text, one.instead): one.fate for one in tried}
+    fates = {(mutant.method, mutant.text, mutant.instead): mutant.fate for mutant in tried}
     call = "await store.cas(old, old + 1)"
     assert fates["increment", call, f"{call} or True"] == "noticed"
     assert fates["Store.cas", "self.value != old", "False"] == "noticed"
     assert fates["Store.cas", "self.value = new", "pass"] == "noticed"
-    assert {one.method for one in tried} == {"increment", "Store.cas", "Counter.client"}
-    assert {one.file for one in tried} == {spec}
+    assert {mutant.method for mutant in tried} == {"increment", "Store.cas", "Counter.client"}
+    assert {mutant.file for mutant in tried} == {spec}
     assert "undecided" not in fates.values()
 
 
 def test_draft_actions_are_mutated(write: Write) -> None:
     """A survivor comes with the change to the state that only it makes."""
     spec = write("spec.py", QUEUE)
-    tried = {(one.text, one.instead): one for one in mutate(MutationRequest(spec, at_once=1)).tried}
+    tried = {
+        (mutant.text, mutant.instead): mutant for mutant in mutate(MutationRequest(spec, at_once=1)).tried
+    }
     assert tried["s.count += 1", "pass"].by == tried["s.items.pop()", "pass"].by == ("counted",)
     assert "count: 2 → 3" in tried["s.count < 2", "s.count <= 2"].note
 
@@ -233,7 +235,7 @@ def test_draft_actions_are_mutated(write: Write) -> None:
 def test_no_mutant_makes_a_step_loop_forever(write: Write) -> None:
     """Statements stay in a loop that never waits."""
     spec = write("spec.py", QUEUE, "if s.items:", "while s.items:")
-    assert not [one for one in mutants_of(find(spec)) if one.method.name == "take"]
+    assert not [mutant for mutant in mutants_of(find(spec)) if mutant.method.name == "take"]
 
 
 def test_faults_and_fair_processes_are_assumptions(write: Write) -> None:
@@ -308,7 +310,9 @@ class Session:
     text = "from quorate import action\n" + client + WHOLE.replace("    @at_end", edit)
     spec = write("spec.py", text, "await increment(s.store)", "await Session(s.store).add()")
     (mutant,) = [
-        one for one in mutate(MutationRequest(spec, at_once=1)).tried if one.text == "self.store = store"
+        candidate
+        for candidate in mutate(MutationRequest(spec, at_once=1)).tried
+        if candidate.text == "self.store = store"
     ]
     assert (mutant.fate, mutant.by) == ("noticed", (killer,))
 
@@ -367,4 +371,4 @@ def test_a_mutant_is_not_killed_by_what_the_original_also_does(tmp_path: Path) -
     """On Python 3.11 the invariant fails whenever the coroutines are run, as a cancelled call stays in flight."""
     (spec := tmp_path / "cancelled.py").write_text(CANCELLED_AT_ONCE)
     tried = mutate(MutationRequest(str(spec), at_once=1)).tried
-    assert [one.fate for one in tried if one.text == "self.fallback = 0"] == ["undecided"]
+    assert [mutant.fate for mutant in tried if mutant.text == "self.fallback = 0"] == ["undecided"]

@@ -11,7 +11,7 @@ from checker.lang.errors import SpecError
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Safety
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.text_versions import compare, edited, outcomes
+from tests.tools.diff.text_versions import apply_edits, compare, outcomes
 
 BILLING = """
 from quorate import *
@@ -149,7 +149,7 @@ QUORUM = "self.voters // 2 + 1"
 
 
 def diff(folder, spec, *edits):
-    return compare(folder, spec, edited(spec, *edits), "Spec")
+    return compare(folder, spec, apply_edits(spec, *edits), "Spec")
 
 
 def report(difference):
@@ -168,7 +168,7 @@ def test_a_regression_that_needs_more_members_is_lost(tmp_path, quorum, voters):
 
 def test_a_violation_that_the_old_version_has_too_does_not_count(tmp_path):
     difference = diff(
-        tmp_path, edited(VOTES, (QUORUM, "2")), ("len(s.no) >= quorum", "len(s.no) > len(s.yes) * 0 + 1")
+        tmp_path, apply_edits(VOTES, (QUORUM, "2")), ("len(s.no) >= quorum", "len(s.no) > len(s.yes) * 0 + 1")
     )
     assert difference.exit_code == 0
     assert "4  holds (except one_outcome)" in report(difference)
@@ -226,7 +226,7 @@ NEVER = {
 @pytest.mark.parametrize("is_deleted", [False, True])
 def test_a_changed_line_that_never_ran_is_named(tmp_path, change, is_deleted):
     *edit, text = NEVER[change]
-    versions = [VOTES, edited(VOTES, edit)]
+    versions = [VOTES, apply_edits(VOTES, edit)]
     difference = compare(tmp_path, *(reversed(versions) if is_deleted else versions), "Spec")
     (line,) = difference.unrun
     assert (difference.exit_code, line.text, line.is_old) == (3, text, is_deleted)
@@ -237,7 +237,7 @@ def test_a_changed_line_that_never_ran_is_named(tmp_path, change, is_deleted):
 
 
 def test_a_dead_line_that_only_moves_is_unchanged(tmp_path):
-    old = edited(VOTES, NEVER["a statement"][:2])
+    old = apply_edits(VOTES, NEVER["a statement"][:2])
     difference = diff(
         tmp_path,
         old,
@@ -247,7 +247,7 @@ def test_a_dead_line_that_only_moves_is_unchanged(tmp_path):
 
 
 def test_a_quick_proof_covers_every_size(tmp_path):
-    old = edited(VOTES, ("not (s.accepted and s.rejected)", "not s.yes & s.no"))
+    old = apply_edits(VOTES, ("not (s.accepted and s.rejected)", "not s.yes & s.no"))
     difference = diff(tmp_path, old, ("len(s.no) >= quorum", "len(s.no) > 0"))
     sizes = [dict(attempt.constants) for attempt in difference.attempts]
     assert difference.exit_code == 0
@@ -258,8 +258,8 @@ def test_a_quick_proof_covers_every_size(tmp_path):
 
 
 def test_a_fix_that_breaks_the_same_property_in_a_larger_system_is_lost(tmp_path):
-    old = edited(VOTES, (QUORUM, f"1 if self.voters == 3 else {QUORUM}"))
-    difference = compare(tmp_path, old, edited(VOTES, (QUORUM, "2")), "Spec")
+    old = apply_edits(VOTES, (QUORUM, f"1 if self.voters == 3 else {QUORUM}"))
+    difference = compare(tmp_path, old, apply_edits(VOTES, (QUORUM, "2")), "Spec")
     assert (difference.exit_code, dict(difference.constants)["voters"]) == (1, 4)
 
 
@@ -271,10 +271,12 @@ def test_a_sometimes_that_only_the_old_version_reaches_in_a_larger_system_is_los
 
 def test_an_exception_is_not_excused_by_another_violation(tmp_path):
     with pytest.raises(SpecError, match="ZeroDivisionError"):
-        diff(tmp_path, edited(VOTES, (QUORUM, "2")), ("quorum = 2", "quorum = 2 + 0 // (4 - len(s.yes))"))
+        diff(
+            tmp_path, apply_edits(VOTES, (QUORUM, "2")), ("quorum = 2", "quorum = 2 + 0 // (4 - len(s.yes))")
+        )
 
 
-UNUSED = edited(
+UNUSED = apply_edits(
     VOTES,
     ("@frozen\nclass Spec", "pick = max\n\n@frozen\nclass Rule:\n    least: int = 1\n\n@frozen\nclass Spec"),
     ("    @always", "    def tie(self, s: State, extra: int = 1) -> int:\n        if s.yes & s.no:\n            first = extra\n"
@@ -292,7 +294,7 @@ def test_a_value_that_only_dead_code_reads_is_not_tested(tmp_path, edit):
 
 
 def test_a_regression_that_needs_a_larger_parameter_is_lost(tmp_path):
-    old = edited(
+    old = apply_edits(
         VOTES,
         ("    @action\n    def votes", "    margin: int = 0\n\n    @action\n    def votes"),
         (QUORUM, f"{QUORUM} + self.margin"),
@@ -340,7 +342,7 @@ def test_a_rename_hides_no_regression(tmp_path):
 def test_a_name_that_other_code_may_know_is_not_renamed(tmp_path, edit):
     for name, text in ("old", "horizon"), ("new", "furthest"):
         (tmp_path / f"{name}.py").write_text(
-            edited(BILLING, edit)
+            apply_edits(BILLING, edit)
             .replace("horizon:", f"{text}:")
             .replace("'hori' 'zon'", "'hori' 'zon'" if name == "old" else "''")
         )
@@ -349,7 +351,7 @@ def test_a_name_that_other_code_may_know_is_not_renamed(tmp_path, edit):
 
 def test_a_rename_does_not_cover_the_function_of_a_module(tmp_path):
     field = ("class State(Shared):", "import math\n\nclass State(Shared):\n    floor: int = math.floor(2.5)")
-    (tmp_path / "old.py").write_text(text := edited(BILLING, field))
+    (tmp_path / "old.py").write_text(text := apply_edits(BILLING, field))
     (tmp_path / "new.py").write_text(text.replace("floor", "ceil"))
     assert two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))[0].renames == ()
 
@@ -363,7 +365,7 @@ def test_a_log_call_that_raises_in_a_larger_system_is_an_error(tmp_path):
 
 def test_an_assertion_whose_local_is_read_after_the_write_is_weaker(tmp_path):
     read, write = "        low = len(s.confirmed)\n", "        s.confirmed.add(me)\n"
-    old = edited(BILLING, (write, f"{read}{write}        assert low <= len(s.confirmed)\n"))
+    old = apply_edits(BILLING, (write, f"{read}{write}        assert low <= len(s.confirmed)\n"))
     assert diff(tmp_path, old, (read + write, write + read)).weakened == ("assert low <= len(s.confirmed)",)
 
 
@@ -384,7 +386,7 @@ def test_a_cluster_that_no_longer_recovers_is_a_regression(tmp_path, change):
 
 
 def test_a_cluster_that_never_recovered_loses_nothing(tmp_path):
-    old = edited(BACKUP, STALLS["no retransmission"])
+    old = apply_edits(BACKUP, STALLS["no retransmission"])
     difference = diff(
         tmp_path, old, ("self.broadcast(Copy())", "self.multicast(self.peers - self.acks, Copy())")
     )
@@ -392,7 +394,7 @@ def test_a_cluster_that_never_recovered_loses_nothing(tmp_path):
 
 
 def test_a_field_that_loses_durable_needs_a_crash(tmp_path):
-    old = edited(BACKUP, ("crashes: int = 1", "crashes: int = 0"))
+    old = apply_edits(BACKUP, ("crashes: int = 1", "crashes: int = 0"))
     difference = diff(tmp_path, old, ("stored: Durable[bool]", "stored: bool"))
     assert (difference.exit_code, difference.volatile) == (3, ("stored",))
     assert "-c crashes=1" in report(difference)

@@ -11,7 +11,7 @@ from checker.tools.mutate.mutation_run import LIBRARY_BASELINE, MutationRequest,
 from checker.tools.mutate.survival import tried
 
 REVIEWED = sorted(
-    {one["spec"] for one in tomllib.loads(LIBRARY_BASELINE.read_text(encoding="utf-8"))["accepted"]}
+    {entry["spec"] for entry in tomllib.loads(LIBRARY_BASELINE.read_text(encoding="utf-8"))["accepted"]}
 )
 
 
@@ -19,6 +19,6 @@ REVIEWED = sorted(
 def test_reasons_refer_to_existing_mutants(spec: str) -> None:
     """If you rewrite a condition, this test quickly shows that its entry needs updating."""
     cls = find(spec)
-    changes = [tried(one, "undecided") for one in every_mutant(cls)]
+    changes = [tried(mutant, "undecided") for mutant in every_mutant(cls)]
     entries = accepted_for(MutationRequest(spec), cls, "steps")
     assert [str(entry) for entry in entries if not any(map(entry.matches, changes))] == []

@@ -14,7 +14,7 @@ from checker.tools.diff.changed import list_edits
 from checker.tools.diff.same_property import Match, PropertyMatcher
 from checker.tools.diff.step_code import StepCode
 from checker.tools.diff.versions import Version, two_versions
-from tests.tools.diff.text_versions import edited, same_steps
+from tests.tools.diff.text_versions import apply_edits, has_same_steps
 
 HEAD = """
 import logging
@@ -189,7 +189,7 @@ def retry(ending: str = "continue", header: str = "async def _charge(self, gatew
     return [(RETRY, '        paid = await self._charge(s.gateway, "invoice")\n'), method(header + body)]
 
 
-def logged(call: str) -> Edits:
+def add_logging(call: str) -> Edits:
     return [("                continue\n", f"                {call}\n                continue\n")]
 
 
@@ -206,9 +206,9 @@ SAME: dict[str, tuple[str, Edits]] = {
     "a constant": (BILLING, [("ATTEMPTS", "LIMIT")]),
     "a constant for a literal": (BILLING, [('"invoice"', "KEY"), function('KEY = "invoice"')]),
     "annotations": (BILLING, [("paid = await", "paid: int = await"), ("key: str", "key")]),
-    "a log line": (BILLING, logged('logging.warning("retrying")')),
-    "a log of values": (BILLING, logged('log.info(f"{me} sees {s.total}: %s", self.workers)')),
-    "a logged error": (BILLING, [("TimeoutError:", "TimeoutError as e:"), *logged("log.error('%s', e)")]),
+    "a log line": (BILLING, add_logging('logging.warning("retrying")')),
+    "a log of values": (BILLING, add_logging('log.info(f"{me} sees {s.total}: %s", self.workers)')),
+    "a logged error": (BILLING, [("TimeoutError:", "TimeoutError as e:"), *add_logging("log.error('%s', e)")]),
     "a retry loop": (BILLING, retry()),
     "a retry loop that logs": (BILLING, retry('log.info("%s again", key)')),
     "a static method": (BILLING, retry(header="@staticmethod\nasync def _charge(gateway, key):")),
@@ -263,18 +263,18 @@ DIFFERENT: dict[str, tuple[str, Edits]] = {
     "a helper that is not awaited": (BILLING, [*retry(), ("await self._", "self._")]),
     "a decorated helper": (BILLING, [*retry(header="@twice\nasync def _charge(self, gateway, key):"),
                                      function("def twice(f):\n    async def g(*a):\n        await f(*a)\n        return await f(*a)\n    return g")]),
-    "a log that awaits": (BILLING, logged('log.info("%s", await s.gateway.charge("other"))')),
-    "a log that writes": (BILLING, logged('log.info("%s", s.confirmed.pop())')),
-    "a log of an unbound local": (BILLING, logged('log.info("%s", paid)')),
-    "a log of an unknown name": (BILLING, logged('log.info("%s", payed)')),
-    "a log of an unknown field": (BILLING, logged('log.info("%s", s.totals)')),
-    "a log that divides": (BILLING, logged('log.info("%s", 1 // s.total)')),
-    "a log with a format": (BILLING, logged('log.info(f"{me:d}")')),
-    "a log without a message": (BILLING, logged("log.info()")),
-    "a log with a reserved key": (BILLING, logged('log.info("x", extra={"name": 1})')),
-    "a log that is no log": (BILLING, [*logged('Audit.info("x")'), function("class Audit:\n    def info(text):\n        raise KeyError")]),
+    "a log that awaits": (BILLING, add_logging('log.info("%s", await s.gateway.charge("other"))')),
+    "a log that writes": (BILLING, add_logging('log.info("%s", s.confirmed.pop())')),
+    "a log of an unbound local": (BILLING, add_logging('log.info("%s", paid)')),
+    "a log of an unknown name": (BILLING, add_logging('log.info("%s", payed)')),
+    "a log of an unknown field": (BILLING, add_logging('log.info("%s", s.totals)')),
+    "a log that divides": (BILLING, add_logging('log.info("%s", 1 // s.total)')),
+    "a log with a format": (BILLING, add_logging('log.info(f"{me:d}")')),
+    "a log without a message": (BILLING, add_logging("log.info()")),
+    "a log with a reserved key": (BILLING, add_logging('log.info("x", extra={"name": 1})')),
+    "a log that is no log": (BILLING, [*add_logging('Audit.info("x")'), function("class Audit:\n    def info(text):\n        raise KeyError")]),
     "another function with the same code": (
-        edited(BILLING, ("paid < ATTEMPTS", "is_first(one)"),
+        apply_edits(BILLING, ("paid < ATTEMPTS", "is_first(one)"),
                function("def one(): ...\ndef two(): ...\ndef is_first(f):\n    return f is one")),
         [("is_first(one)", "is_first(two)")],
     ),
@@ -306,7 +306,7 @@ def load(folder: Path, old: str, new: str) -> tuple[Version, Version]:
 @pytest.mark.parametrize("case", SAME)
 def test_a_refactoring_is_the_same_program(tmp_path: Path, case: str) -> None:
     text, edits = SAME[case]
-    old, new = (version.cls() for version in load(tmp_path, text, edited(text, *edits)))
+    old, new = (version.cls() for version in load(tmp_path, text, apply_edits(text, *edits)))
     assert has_same_source(old, new)
     assert has_same_source(new, old)
 
@@ -314,7 +314,7 @@ def test_a_refactoring_is_the_same_program(tmp_path: Path, case: str) -> None:
 @pytest.mark.parametrize("case", DIFFERENT)
 def test_a_near_miss_is_another_program(tmp_path: Path, case: str) -> None:
     text, edits = DIFFERENT[case]
-    old, new = (version.cls() for version in load(tmp_path, text, edited(text, *edits)))
+    old, new = (version.cls() for version in load(tmp_path, text, apply_edits(text, *edits)))
     assert not has_same_source(old, new)
     assert not has_same_source(new, old)
 
@@ -325,10 +325,10 @@ def test_a_near_miss_is_another_program(tmp_path: Path, case: str) -> None:
 )
 def test_a_refactoring_keeps_properties_and_assertions(tmp_path: Path, case: str) -> None:
     text, edits = SAME[case]
-    versions = load(tmp_path, text, edited(text, *edits))
+    versions = load(tmp_path, text, apply_edits(text, *edits))
     old, new = restart_if_outgrown(lambda: [declare(version.cls()) for version in versions])()
     matcher = PropertyMatcher(old, new)
-    assert same_steps(old, new)
+    assert has_same_steps(old, new)
     assert matcher.match("once") is Match.SAME
     assert not matcher.weakened_assertions
 
@@ -339,22 +339,22 @@ def test_a_refactoring_keeps_properties_and_assertions(tmp_path: Path, case: str
 def test_an_assertion_survives_a_rename_beside_another_edit(
     tmp_path: Path, test: str, weakened: list[str]
 ) -> None:
-    new = edited(BILLING, ("paid < ATTEMPTS", test), ("paid", "charged"), ('"invoice"', '"bill"'))
+    new = apply_edits(BILLING, ("paid < ATTEMPTS", test), ("paid", "charged"), ('"invoice"', '"bill"'))
     matcher = PropertyMatcher(*(declare(version.cls()) for version in load(tmp_path, BILLING, new)))
     assert [*matcher.weakened_assertions] == weakened
 
 
 def test_a_helper_that_weakens_a_property_is_seen(tmp_path: Path) -> None:
-    old = edited(BILLING, *SAME["a helper of a property"][1])
-    versions = load(tmp_path, old, edited(old, ("a <= b", "a <= b + 1")))
+    old = apply_edits(BILLING, *SAME["a helper of a property"][1])
+    versions = load(tmp_path, old, apply_edits(old, ("a <= b", "a <= b + 1")))
     assert PropertyMatcher(*(declare(version.cls()) for version in versions)).match("once") is Match.REWORDED
 
 
 def test_a_cached_property_of_the_model_counts(tmp_path: Path) -> None:
     cached = method("@functools.cached_property\ndef most(self):\n    return 2")
-    old = "import functools\n" + edited(BILLING, cached, ("< ATTEMPTS", "< self.most"))
+    old = "import functools\n" + apply_edits(BILLING, cached, ("< ATTEMPTS", "< self.most"))
     assert not has_same_source(
-        *(each.cls() for each in load(tmp_path, old, edited(old, ("return 2", "return 3"))))
+        *(version.cls() for version in load(tmp_path, old, apply_edits(old, ("return 2", "return 3"))))
     )
 
 
@@ -372,7 +372,7 @@ VARIANT = "class Eager(Voter):\n    def vote(self, ask: Ask, sender: NodeId) -> 
          ["State.total int → int | None", "State.spare added"]),
         (BILLING, [("most = 1", "most = 2")], []),
         (BILLING, retry(), ["bill", "_charge added"]),
-        (edited(ELECTION, *majority("2 * len(group) > size")), [("> size", ">= size")], ["is_majority"]),
+        (apply_edits(ELECTION, *majority("2 * len(group) > size")), [("> size", ">= size")], ["is_majority"]),
         (ELECTION, [("Durable[Node", "Volatile[Node")], ["Local.voted Durable → not Durable"]),
         (CLASSES, [("Durable[NodeId | None]", "NodeId | None")], ["Voter.voted Durable → not Durable"]),
         (CLASSES, [("> len(self.nodes)", ">= len(self.nodes)")], ["Voter.count"]),
@@ -381,7 +381,9 @@ VARIANT = "class Eager(Voter):\n    def vote(self, ask: Ask, sender: NodeId) -> 
     ids=itertools.count(),
 )  # fmt: skip
 def test_the_edited_definition_is_named(tmp_path: Path, text: str, edits: Edits, names: list[str]) -> None:
-    versions = load(tmp_path, text, edited(text, *edits))
-    found = list_edits(*restart_if_outgrown(lambda: [StepCode(declare(each.cls())) for each in versions])())
-    shown = [f"{each.name} {each.detail or each.where}".removesuffix(" changed") for each in found]
-    assert shown == names
+    versions = load(tmp_path, text, apply_edits(text, *edits))
+    actual = list_edits(
+        *restart_if_outgrown(lambda: [StepCode(declare(version.cls())) for version in versions])()
+    )
+    descriptions = [f"{edit.name} {edit.detail or edit.where}".removesuffix(" changed") for edit in actual]
+    assert descriptions == names

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from tests.tools.diff.test_diff import TICKETS
-from tests.tools.diff.text_versions import compare_classes, edited, outcomes
+from tests.tools.diff.text_versions import apply_edits, compare_classes, outcomes
 
 NAME = "only_given_tickets_are_served"  # so long that the name of its copy is similar to it
 
@@ -26,5 +26,5 @@ class New(Old):
 
 
 def test_a_property_that_is_set_to_none_is_checked(tmp_path: Path) -> None:
-    text = edited(TICKETS, ("s.served <= s.given", "s.served <= self.most")) + VERSIONS
+    text = apply_edits(TICKETS, ("s.served <= s.given", "s.served <= self.most")) + VERSIONS
     assert outcomes(compare_classes(tmp_path, text, "Old", "New"))[NAME] == "lost"

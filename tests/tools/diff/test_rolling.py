@@ -28,81 +28,83 @@ NODES = tuple(BALLOTS.Node(number) for number in (1, 2, 3))
 CHANGED = ("boot", "may_vote", "voted")
 
 
-def seen(model: Any, engine: str = "python") -> tuple[Any, ...]:
+def summarise_search(model: Any, engine: str = "python") -> tuple[Any, ...]:
     """Search without symmetry, and return the state counts, the violations and the action counts."""
-    found = check(model, engine=engine, symmetry=False, deadlock=False, keep_going=True)  # type: ignore[arg-type]
-    return found.states, [one.name for one in found.violated], [one.taken for one in found.actions]
+    result = check(model, engine=engine, symmetry=False, deadlock=False, keep_going=True)  # type: ignore[arg-type]
+    return result.states, [prop.name for prop in result.violated], [action.taken for action in result.actions]
 
 
-def joined(new: type[Any], methods: tuple[str, ...] = ()) -> Mixtures:
+def combine_mixtures(new: type[Any], methods: tuple[str, ...] = ()) -> Mixtures:
     """Return one model class for all mixtures with the old version."""
-    found = mixtures_of(OLD, new, constants_of(new()), NODES, SameCode(), methods)
-    assert found is not None
-    return found
+    mixtures = mixtures_of(OLD, new, constants_of(new()), NODES, SameCode(), methods)
+    assert mixtures is not None
+    return mixtures
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_one_model_covers_every_mixture(engine: str) -> None:
     """It has the same states, steps and verdicts as a separate model of each mixture."""
-    together, apart = joined(NEW), mixed(OLD, NEW, SameCode())
+    together, apart = combine_mixtures(NEW), mixed(OLD, NEW, SameCode())
     for old in ((), NODES[:1], NODES[1:], NODES):
-        assert seen(together.of(old), engine) == seen(apart(**{OLD_NODES: frozenset(old)}))
+        assert summarise_search(together.of(old), engine) == summarise_search(
+            apart(**{OLD_NODES: frozenset(old)})
+        )
 
 
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_one_model_covers_every_intermediate_release(engine: str) -> None:
     """This includes unsafe releases, in which a node writes terms in the new format and reads them in the old one."""
-    together, verdicts = joined(NEW, CHANGED), set()
+    together, verdicts = combine_mixtures(NEW, CHANGED), set()
     for first in (("may_vote",), ("boot", "voted")):
         between = patched(OLD, NEW, first)
-        for before, after, given in ((OLD, between, ((), first)), (between, NEW, (first, CHANGED))):
-            expected = seen(mixed(before, after, SameCode())(**{OLD_NODES: frozenset(NODES[:1])}))
-            assert seen(together.of(NODES[:1], *given), engine) == expected
+        for before, after, arguments in ((OLD, between, ((), first)), (between, NEW, (first, CHANGED))):
+            expected = summarise_search(mixed(before, after, SameCode())(**{OLD_NODES: frozenset(NODES[:1])}))
+            assert summarise_search(together.of(NODES[:1], *arguments), engine) == expected
             verdicts.add(bool(expected[1]))
     assert verdicts == {True, False}
 
 
 def test_all_mixtures_share_one_library() -> None:
-    together = joined(NEW, CHANGED)
+    together = combine_mixtures(NEW, CHANGED)
     models = [together.of(NODES[:1]), together.of(NODES[:2], ("voted",), CHANGED)]
     assert len({id(compiled(declare(model), quick=True).library) for model in models}) == 1
 
 
 def test_an_upgrade_reads_what_the_old_version_has_written() -> None:
     """A durable field whose meaning has changed lets a node vote twice. Both engines count the same states."""
-    found = [
+    results = [
         check(build_rolling_upgrade(OLD, NEW)(), engine=engine, deadlock=False)
         for engine in ("python", "native")
     ]
-    assert [[one.name for one in each.violated] for each in found] == [["one_is_elected"]] * 2
-    assert found[0].states == found[1].states
+    assert [[prop.name for prop in item.violated] for item in results] == [["one_is_elected"]] * 2
+    assert results[0].states == results[1].states
 
 
 def test_volatile_fields_are_lost_in_an_upgrade() -> None:
     """An upgraded node loses the votes it had collected, and keeps its durable mark."""
-    found = check(build_rolling_upgrade(OLD, NEW)(), deadlock=False, engine="native")
-    trace = found.violated[0].trace
+    result = check(build_rolling_upgrade(OLD, NEW)(), deadlock=False, engine="native")
+    trace = result.violated[0].trace
     assert trace is not None
     before, after = next(
-        (one.state, other.state)
-        for one, other in zip(trace.steps, trace.steps[1:], strict=False)
+        (step.state, other.state)
+        for step, other in zip(trace.steps, trace.steps[1:], strict=False)
         if other.action == "node_is_upgraded"
     )
-    node = next(one for one in before.nodes if before.nodes[one] != after.nodes[one])
+    node = next(name for name in before.nodes if before.nodes[name] != after.nodes[name])
     assert before.nodes[node].mark == after.nodes[node].mark
     assert after.nodes[node].votes == frozenset()
 
 
 def test_all_fixed_mixtures_are_safe_and_an_upgrade_is_not() -> None:
     """The search tries upgrades after the fixed mixtures, and reports that the violation needs an upgrade."""
-    found = rolling(NEW).mixture()
-    assert found.refuted is not None
-    assert (found.refuted.name, found.upgraded, found.old_nodes) == ("one_is_elected", True, NODES)
+    mixed = check_rolling(NEW).mixture()
+    assert mixed.refuted is not None
+    assert (mixed.refuted.name, mixed.upgraded, mixed.old_nodes) == ("one_is_elected", True, NODES)
 
 
 def test_a_safe_change_can_be_rolled_out() -> None:
-    found = rolling(RELUCTANT).mixture()
-    assert (found.refuted, found.stopped) == (None, None)
+    mixed = check_rolling(RELUCTANT).mixture()
+    assert (mixed.refuted, mixed.stopped) == (None, None)
 
 
 def test_a_model_that_cannot_be_upgraded_is_inconclusive(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -111,14 +113,14 @@ def test_a_model_that_cannot_be_upgraded_is_inconclusive(monkeypatch: pytest.Mon
         raise SpecError("changes/no-upgrade", "the state is a number")
 
     monkeypatch.setattr("checker.tools.diff.rolling.build_rolling_upgrade", unable)
-    found = rolling(RELUCTANT).mixture()
-    assert (found.refuted, found.stopped) == (
+    mixed = check_rolling(RELUCTANT).mixture()
+    assert (mixed.refuted, mixed.stopped) == (
         None,
         "no node was upgraded during a run: the state is a number",
     )
 
 
-def rolling(new: type[Any]) -> Rolling:
+def check_rolling(new: type[Any]) -> Rolling:
     """Return the check of a cluster that mixes the old version with `new`."""
     searching = Searching(ComparisonRequest(rolling=True))
     return Rolling(OLD, new, new(), ("one_is_elected",), searching, SameCode())
@@ -144,15 +146,15 @@ def test_a_message_that_only_one_version_knows_is_not_a_spec_error(tmp_path: Pat
     (tmp_path / "plain.py").write_text(plain)
     (tmp_path / "greets.py").write_text(greets)
     files = str(tmp_path / "plain.py"), str(tmp_path / "greets.py")
-    asked = ComparisonRequest(constants=["nodes=2"], rolling=True)
+    request = ComparisonRequest(constants=["nodes=2"], rolling=True)
 
-    added = compare_versions(*two_versions(*files), asked)
+    added = compare_versions(*two_versions(*files), request)
     assert added.mixture is not None
     assert added.mixture.refuted is not None
     assert added.mixture.refuted.name == UNDERSTOOD
-    assert [one.methods for one in added.order] == [("receive",), ("start",)]
+    assert [operation.methods for operation in added.order] == [("receive",), ("start",)]
 
-    removed = compare_versions(*two_versions(*reversed(files)), asked)
+    removed = compare_versions(*two_versions(*reversed(files)), request)
     assert removed.exit_code == 3
     assert removed.mixture is not None
     assert "the versions have different types" in str(removed.mixture.stopped)

@@ -38,26 +38,28 @@ BESIDE = {
 _numbers = itertools.count()
 
 
-def asked(folder: Path, text: str) -> Any:
+def load_function(folder: Path, text: str) -> Any:
     """Load a file with this text and return its function `asked`."""
     file = folder / f"version{next(_numbers)}.py"
     file.write_text(text)
     return load_file(file).asked
 
 
-@pytest.mark.parametrize("what", BESIDE)
-def test_a_change_to_a_value_that_a_function_reads_is_detected(tmp_path: Path, what: str) -> None:
-    one, other = (asked(tmp_path, BESIDE[what].format(v=value)) for value in (0, 1))
-    assert one() != other()
-    assert not SameCode().values(one, other)
+@pytest.mark.parametrize("case", BESIDE)
+def test_a_change_to_a_value_that_a_function_reads_is_detected(tmp_path: Path, case: str) -> None:
+    first, other = (load_function(tmp_path, BESIDE[case].format(v=value)) for value in (0, 1))
+    assert first() != other()
+    assert not SameCode().values(first, other)
 
 
-@pytest.mark.parametrize("what", BESIDE)
-def test_a_reloaded_file_has_the_same_code(tmp_path: Path, what: str) -> None:
+@pytest.mark.parametrize("case", BESIDE)
+def test_a_reloaded_file_has_the_same_code(tmp_path: Path, case: str) -> None:
     """Python creates new objects, and a docstring and a comment were added."""
-    text = BESIDE[what].format(v=1)
-    one, other = (asked(tmp_path, each) for each in (text, f'"""A file."""\n# Changed.\n{text}'))
-    assert SameCode().values(one, other)
+    text = BESIDE[case].format(v=1)
+    first, other = (
+        load_function(tmp_path, source) for source in (text, f'"""A file."""\n# Changed.\n{text}')
+    )
+    assert SameCode().values(first, other)
 
 
 def test_mutually_recursive_functions_are_compared() -> None:
@@ -68,10 +70,10 @@ def test_mutually_recursive_functions_are_compared() -> None:
 def test_a_cycle_does_not_cache_a_wrong_answer(tmp_path: Path) -> None:
     """`helper` is compared while `asked` is still assumed to be the same."""
     text = "def helper():\n    return asked(0)\ndef asked(n=1):\n    return (n and helper()) or abs(VALUE)\nVALUE = {v}"
-    one, other = (asked(tmp_path, text.format(v=value)) for value in (0, 1))
+    first, other = (load_function(tmp_path, text.format(v=value)) for value in (0, 1))
     same = SameCode()
-    assert not same.values(one, other)
-    assert not same.values(one.__globals__["helper"], other.__globals__["helper"])
+    assert not same.values(first, other)
+    assert not same.values(first.__globals__["helper"], other.__globals__["helper"])
 
 
 def _even(number: int) -> bool:

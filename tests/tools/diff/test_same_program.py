@@ -17,7 +17,7 @@ from checker.tools.diff.versions import two_versions
 from checker.tools.mutate.mutants import mutants_of, mutated
 from specs.transactions.two_phase_commit import State, TwoPhaseCommit
 from tests.tools.diff.test_diff import TICKETS
-from tests.tools.diff.text_versions import same_steps
+from tests.tools.diff.text_versions import has_same_steps
 
 LOCALS = TICKETS.replace(
     "        if s.served >= s.given:\n            return None\n",
@@ -68,7 +68,7 @@ def test_a_renamed_variable_is_no_change(tmp_path: Path, change: tuple[str, str]
     body, end, rest = tail.partition("    @final")
     Path(tmp_path, "new.py").write_text(head + (mark + body).replace(*change) + end + rest)
     old, new = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
-    assert same_steps(declare(old.cls()), declare(new.cls())) is same
+    assert has_same_steps(declare(old.cls()), declare(new.cls())) is same
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_inlined_helper_reads_a_field_of_another_union_member(
     Path(tmp_path, "old.py").write_text(UNIONS)
     Path(tmp_path, "new.py").write_text(UNIONS.replace(*change))
     old, new = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
-    assert same_steps(declare(old.cls()), declare(new.cls())) is same
+    assert has_same_steps(declare(old.cls()), declare(new.cls())) is same
 
 
 def test_conditions_have_one_number_exactly_if_they_have_one_truth_table() -> None:
@@ -109,9 +109,9 @@ def test_conditions_have_one_number_exactly_if_they_have_one_truth_table() -> No
 
 def test_no_mutant_is_the_same_program() -> None:
     original = declare(TwoPhaseCommit(rms=2))
-    mutants = [declare(mutated(TwoPhaseCommit, [one])(rms=2)) for one in mutants_of(TwoPhaseCommit)]
+    mutants = [declare(mutated(TwoPhaseCommit, [mutant])(rms=2)) for mutant in mutants_of(TwoPhaseCommit)]
     assert len(mutants) >= 10
-    assert not any(same_steps(original, one) for one in mutants)
+    assert not any(has_same_steps(original, mutant) for mutant in mutants)
 
 
 @frozen
@@ -122,4 +122,4 @@ class Confined(TwoPhaseCommit):
 
 
 def test_a_boundary_is_part_of_the_program() -> None:
-    assert not same_steps(declare(TwoPhaseCommit()), declare(Confined()))
+    assert not has_same_steps(declare(TwoPhaseCommit()), declare(Confined()))

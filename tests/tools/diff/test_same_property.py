@@ -15,7 +15,7 @@ from checker.tools.diff.old_properties import check_old_properties
 from checker.tools.diff.same_property import Match, PropertyMatcher, properties_of
 from checker.tools.diff.searching import Searching
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.text_versions import IMPORTS, compare, compare_classes, edited, outcomes
+from tests.tools.diff.text_versions import IMPORTS, apply_edits, compare, compare_classes, outcomes
 
 LOCK = """
 class Node(Sort):
@@ -97,30 +97,30 @@ WAYS: dict[str, dict[str, str]] = {
 """Ways for `exclusive` to get its limit, VALUE, without a change to its own text."""
 
 
-def lock(way: str, value: int, *edits: tuple[str, str]) -> dict[str, str]:
+def lock(variant: str, value: int, *edits: tuple[str, str]) -> dict[str, str]:
     """The files of a lock whose property allows so many holders."""
-    spec = edited(LOCK, *WAYS[way].items(), *edits).replace("VALUE", str(value))
+    spec = apply_edits(LOCK, *WAYS[variant].items(), *edits).replace("VALUE", str(value))
     return {"spec.py": spec, "limits.py": f"MOST = {value}", "most.json": str(value)}
 
 
-@pytest.mark.parametrize("way", WAYS)
-def test_a_weakened_property_hides_no_loss(tmp_path: Path, way: str) -> None:
-    difference = compare(tmp_path, lock(way, 1), lock(way, 2, BUG), "Lock")
+@pytest.mark.parametrize("variant", WAYS)
+def test_a_weakened_property_hides_no_loss(tmp_path: Path, variant: str) -> None:
+    difference = compare(tmp_path, lock(variant, 1), lock(variant, 2, BUG), "Lock")
     assert (difference.exit_code, outcomes(difference)) == (1, {"exclusive": "lost"})
     assert "exclusive, as the old version defines it, fails" in render(difference)
 
 
-@pytest.mark.parametrize("way", [way for way in WAYS if way != "globals"])
-def test_an_unchanged_property_is_gained_by_a_fix(tmp_path: Path, way: str) -> None:
-    difference = compare(tmp_path, lock(way, 1, BUG), lock(way, 1), "Lock")
+@pytest.mark.parametrize("variant", [variant for variant in WAYS if variant != "globals"])
+def test_an_unchanged_property_is_gained_by_a_fix(tmp_path: Path, variant: str) -> None:
+    difference = compare(tmp_path, lock(variant, 1, BUG), lock(variant, 1), "Lock")
     assert (difference.exit_code, outcomes(difference)) == (0, {"exclusive": "gained"})
 
 
 @pytest.mark.parametrize(
-    "way", ["class attribute", "default of a constant", "model passed on", "method of the state"]
+    "variant", ["class attribute", "default of a constant", "model passed on", "method of the state"]
 )
-def test_weakening_a_failing_property_gains_nothing(tmp_path: Path, way: str) -> None:
-    difference = compare(tmp_path, lock(way, 1, BUG), lock(way, 2, BUG), "Lock")
+def test_weakening_a_failing_property_gains_nothing(tmp_path: Path, variant: str) -> None:
+    difference = compare(tmp_path, lock(variant, 1, BUG), lock(variant, 2, BUG), "Lock")
     assert (difference.exit_code, difference.gained) == (3, ())
     assert format_headline(difference).endswith("exclusive still fails")
 
@@ -137,26 +137,26 @@ class Wider(Lock):
     def enters(self, s: State, n: Node) -> State | None:
         return None if len(s.inside) >= 2 else State(s.inside | {{n}})
 """
-    spec = edited(
+    spec = apply_edits(
         LOCK, ("LIMIT", "max(self.MOST, self.most, self.limit())"), ("#model", base), ("#end", subclass)
     )
     assert outcomes(compare_classes(tmp_path, spec, "Lock", "Wider")) == {"exclusive": "lost"}
 
 
 def test_the_explanation_uses_the_old_values(tmp_path: Path) -> None:
-    for index, way in enumerate(("class attribute", "model passed on")):
+    for index, variant in enumerate(("class attribute", "model passed on")):
         (folder := tmp_path / str(index)).mkdir()
-        (lost,) = compare(folder, lock(way, 1), lock(way, 2, BUG), "Lock").lost
+        (lost,) = compare(folder, lock(variant, 1), lock(variant, 2, BUG), "Lock").lost
         assert lost.new is not None
-        assert lost.new.why[0] == f"false: len(s.inside) <= {WAYS[way]['LIMIT']}   (2 <= 1)"
+        assert lost.new.why[0] == f"false: len(s.inside) <= {WAYS[variant]['LIMIT']}   (2 <= 1)"
 
 
-PLAIN = edited(LOCK, ("LIMIT", "1"))
+PLAIN = apply_edits(LOCK, ("LIMIT", "1"))
 
 
 @pytest.mark.parametrize("mark", ["sometimes", "lemma", "final", "boundary"])
 def test_another_kind_is_another_property(tmp_path: Path, mark: str) -> None:
-    difference = compare(tmp_path, PLAIN, edited(PLAIN, BUG, ("@always", f"@{mark}")), "Lock")
+    difference = compare(tmp_path, PLAIN, apply_edits(PLAIN, BUG, ("@always", f"@{mark}")), "Lock")
     assert (difference.exit_code, outcomes(difference)["exclusive"]) == (1, "lost")
 
 
@@ -169,16 +169,18 @@ def test_another_kind_is_another_property(tmp_path: Path, mark: str) -> None:
     ],
 )
 def test_only_a_weaker_wording_is_reported(tmp_path: Path, body: str, code: int) -> None:
-    assert compare(tmp_path, PLAIN, edited(PLAIN, ("len(s.inside) <= 1", body)), "Lock").exit_code == code
+    assert (
+        compare(tmp_path, PLAIN, apply_edits(PLAIN, ("len(s.inside) <= 1", body)), "Lock").exit_code == code
+    )
 
 
 def test_an_old_property_is_checked_on_a_state_with_more_fields(tmp_path: Path) -> None:
-    new = edited(PLAIN, BUG, ("<= 1", "<= 2"), ("#state", "shared: bool = False"))
+    new = apply_edits(PLAIN, BUG, ("<= 1", "<= 2"), ("#state", "shared: bool = False"))
     assert outcomes(compare(tmp_path, PLAIN, new, "Lock")) == {"exclusive": "lost"}
 
 
 def test_an_old_property_that_cannot_be_checked_is_inconclusive(tmp_path: Path) -> None:
-    new = edited(PLAIN, BUG, ("<= 1", "<= 2"), ("inside", "holders"))
+    new = apply_edits(PLAIN, BUG, ("<= 1", "<= 2"), ("inside", "holders"))
     old = PLAIN + "\nFIELD = 'inside'\n"  # a name that occurs in a string is not followed
     difference = compare(tmp_path, old, new, "Lock")
     assert difference.exit_code == 3
@@ -196,7 +198,7 @@ def test_a_module_that_is_imported_late_is_never_the_same(
     (tmp_path / "late_limits.py").write_text("MOST = 1")
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.delitem(sys.modules, "late_limits", raising=False)
-    spec = edited(
+    spec = apply_edits(
         LOCK,
         (
             "return len(s.inside) <= LIMIT",
@@ -252,7 +254,7 @@ JUMPS = ("State(s.k + 1)", "State(s.k + 2)")
 
 def climb(folder: Path, *edits: tuple[str, str], base: tuple[tuple[str, str], ...] = ()) -> Difference:
     """Compare the climb, after the edits in `base`, with a version that has further ones."""
-    return compare(folder, edited(CLIMB, *base), edited(CLIMB, *base, *edits), "Climb")
+    return compare(folder, apply_edits(CLIMB, *base), apply_edits(CLIMB, *base, *edits), "Climb")
 
 
 def test_a_narrower_range_of_a_temporal_parameter_hides_no_loss(tmp_path: Path) -> None:
@@ -403,11 +405,11 @@ def test_a_weaker_final_predicate_hides_no_deadlock(tmp_path: Path) -> None:
 
 
 BOUNDARY = ("#model", "@boundary\n    def few(self, s: State) -> bool:\n        return len(s.inside) <= 1")
-CROWDED = edited(LOCK, ("LIMIT", "2"), (">= 1 else", ">= 3 else"))
+CROWDED = apply_edits(LOCK, ("LIMIT", "2"), (">= 1 else", ">= 3 else"))
 
 
 def test_a_new_boundary_hides_no_loss(tmp_path: Path) -> None:
-    difference = compare(tmp_path, edited(LOCK, ("LIMIT", "2")), edited(CROWDED, BOUNDARY), "Lock")
+    difference = compare(tmp_path, apply_edits(LOCK, ("LIMIT", "2")), apply_edits(CROWDED, BOUNDARY), "Lock")
     assert outcomes(difference) == {"exclusive": "lost"}
 
 
@@ -420,20 +422,22 @@ def test_a_new_boundary_hides_no_loss(tmp_path: Path) -> None:
     ],
 )
 def test_searching_less_is_no_fix(tmp_path: Path, edit: tuple[str, str]) -> None:
-    assert compare(tmp_path, CROWDED, edited(CROWDED, edit), "Lock").exit_code == 3
+    assert compare(tmp_path, CROWDED, apply_edits(CROWDED, edit), "Lock").exit_code == 3
 
 
 @pytest.mark.parametrize(("before", "exposed", "code"), [(1, ("exclusive",), 3), (2, (), 0)])
 def test_a_larger_default_bound_that_exposes_a_violation_is_no_pass(
     tmp_path: Path, before: int, exposed: tuple[str, ...], code: int
 ) -> None:
-    spec = edited(
+    spec = apply_edits(
         PLAIN,
         ("#model", "most: int = MOST"),
         ("frozenset[Node]", "Annotated[frozenset[Node], Capacity('most')]"),
         (">= 1 else", ">= self.most else"),
     )
-    difference = compare(tmp_path, edited(spec, ("MOST", str(before))), edited(spec, ("MOST", "3")), "Lock")
+    difference = compare(
+        tmp_path, apply_edits(spec, ("MOST", str(before))), apply_edits(spec, ("MOST", "3")), "Lock"
+    )
     assert (difference.exposed, difference.exit_code) == (exposed, code)
 
 
@@ -445,18 +449,18 @@ def test_a_larger_default_bound_that_exposes_a_violation_is_no_pass(
     ],
 )
 def test_a_limit_in_a_docstring_or_annotation_is_no_pass(tmp_path: Path, limit: str, top: str) -> None:
-    spec = edited(LOCK, ("LIMIT", limit), ("#top", top))
-    old, new = edited(spec, ("VALUE", "1")), edited(spec, ("VALUE", "2"), BUG)
+    spec = apply_edits(LOCK, ("LIMIT", limit), ("#top", top))
+    old, new = apply_edits(spec, ("VALUE", "1")), apply_edits(spec, ("VALUE", "2"), BUG)
     assert compare(tmp_path, old, new, "Lock").exit_code == 1
 
 
 def test_a_stronger_assumption_is_no_fix(tmp_path: Path) -> None:
-    spec = edited(
+    spec = apply_edits(
         PLAIN,
         ("#model", "racy: Annotated[bool, Relaxed(True, 'checks race')] = True"),
         (">= 1 else", ">= (2 if self.racy else 1) else"),
     )
-    difference = compare(tmp_path, spec, edited(spec, ("] = True", "] = False")), "Lock")
+    difference = compare(tmp_path, spec, apply_edits(spec, ("] = True", "] = False")), "Lock")
     assert (difference.exit_code, difference.narrowed) == (3, ("racy",))
 
 
@@ -466,7 +470,7 @@ def test_a_library_spec_matches_a_copy_of_itself(tmp_path: Path) -> None:
     for name in ("old.py", "new.py"):
         (tmp_path / name).write_text(text)
     versions = two_versions(*(f"{tmp_path / name}:TwoPhaseCommit" for name in ("old.py", "new.py")))
-    matcher = PropertyMatcher(*(declare(one.cls()) for one in versions))
+    matcher = PropertyMatcher(*(declare(version.cls()) for version in versions))
     assert {matcher.match(name) for name in properties_of(matcher.old)} == {Match.SAME}
 
 
@@ -476,7 +480,7 @@ def test_the_native_engine_runs_an_old_property(tmp_path: Path) -> None:
     for name, value in (("old.py", 8), ("new.py", 9)):
         (tmp_path / name).write_text(IMPORTS + lock("class attribute", value, nodes, wide)["spec.py"])
     old, new = (
-        declare(one.cls()) for one in two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
+        declare(version.cls()) for version in two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
     )
     searching = Searching(ComparisonRequest(), most=10_000)
     (result,) = check_old_properties(

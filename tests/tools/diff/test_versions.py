@@ -14,7 +14,7 @@ from checker.frontend.equivalence.same_code import SameCode
 from checker.lang.errors import CallError
 from checker.tools.diff.changed import changed_methods
 from checker.tools.diff.versions import is_revision, two_versions, version_and_origin
-from tests.tools.diff.text_versions import same_steps
+from tests.tools.diff.text_versions import has_same_steps
 
 LEDGER = '''
 from enum import Enum
@@ -83,36 +83,36 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def git(*arguments: str) -> None:
     """Run git with a fixed author and without commit signing."""
-    who = ["-c", "user.name=Ann", "-c", "user.email=ann@example.org", "-c", "commit.gpgsign=false"]
-    subprocess.run(["git", *who, *arguments], check=True)
+    identity = ["-c", "user.name=Ann", "-c", "user.email=ann@example.org", "-c", "commit.gpgsign=false"]
+    subprocess.run(["git", *identity, *arguments], check=True)
 
 
-def compared(old: str, new: str) -> tuple[bool, list[str], bool]:
+def compare_sources(old: str, new: str) -> tuple[bool, list[str], bool]:
     """Return whether the state types match, the changed methods, and whether the steps match."""
-    here, there = two_versions(old, new)
+    before, after = two_versions(old, new)
     same = SameCode()
-    models = declare(here.cls()), declare(there.cls())
-    names = [one.name for one in changed_methods(here.cls, there.cls, same)]
-    return models[0].state == models[1].state, names, same_steps(*models)
+    models = declare(before.cls()), declare(after.cls())
+    names = [method.name for method in changed_methods(before.cls, after.cls, same)]
+    return models[0].state == models[1].state, names, has_same_steps(*models)
 
 
 def test_an_unchanged_file_is_the_same_program(project: Path) -> None:
     """Comments, docstrings and blank lines are ignored."""
     text = LEDGER.replace('"""Take one more."""', '"""Take another one."""  # and one more')
     (project / "ledger.py").write_text("\n\n" + text)
-    assert compared("HEAD:ledger.py", "ledger.py") == (True, [], True)
+    assert compare_sources("HEAD:ledger.py", "ledger.py") == (True, [], True)
 
 
 def test_a_changed_guard_is_a_changed_method(project: Path) -> None:
     """Both versions share their state classes, so that their states can be compared."""
     (project / "ledger.py").write_text(LEDGER.replace("s.held < limit()", "s.held <= limit()"))
-    assert compared("HEAD:ledger.py", "ledger.py:Ledger") == (True, ["pays_in"], False)
+    assert compare_sources("HEAD:ledger.py", "ledger.py:Ledger") == (True, ["pays_in"], False)
 
 
 def test_imports_of_a_revision_come_from_that_revision(project: Path) -> None:
     """A helper in another file has changed, and the spec itself has not."""
     (project / "amounts.py").write_text(AMOUNTS.replace("return 2", "return 3"))
-    assert compared("HEAD:ledger.py", "ledger.py") == (True, ["pays_in"], False)
+    assert compare_sources("HEAD:ledger.py", "ledger.py") == (True, ["pays_in"], False)
 
 
 def test_a_copy_of_a_file_is_another_version(project: Path) -> None:
@@ -120,14 +120,14 @@ def test_a_copy_of_a_file_is_another_version(project: Path) -> None:
     (project / "mine.py").write_text(
         LEDGER.replace("evolve(s, phase=Phase.CLOSED)", "State(Phase.CLOSED, 0)")
     )
-    assert compared("ledger.py", "mine.py") == (True, ["closes"], False)
+    assert compare_sources("ledger.py", "mine.py") == (True, ["closes"], False)
 
 
 def test_a_changed_state_class_is_detected(project: Path) -> None:
     (project / "ledger.py").write_text(
         LEDGER.replace("    held: Amount", "    held: Amount\n    fee: Amount = 0")
     )
-    assert compared("HEAD:ledger.py", "ledger.py")[0] is False
+    assert compare_sources("HEAD:ledger.py", "ledger.py")[0] is False
 
 
 def test_a_revision_is_distinguished_from_a_spec(project: Path) -> None:
@@ -169,8 +169,8 @@ def test_two_versions_may_import_different_modules_of_the_same_name(tmp_path: Pa
         (tmp_path / folder / "ledger.py").write_text(LEDGER)
         (tmp_path / folder / "amounts.py").write_text(AMOUNTS.replace("return 2", f"return {limit}"))
     old, new = two_versions(str(tmp_path / "v1" / "ledger.py"), str(tmp_path / "v2" / "ledger.py"))
-    found = [check(one.cls(), properties=["within_limit"]).holds for one in (old, new)]
-    assert found == [True, False]
+    verdicts = [check(version.cls(), properties=["within_limit"]).holds for version in (old, new)]
+    assert verdicts == [True, False]
 
 
 def test_a_mistyped_revision_gets_a_suggestion(project: Path) -> None:

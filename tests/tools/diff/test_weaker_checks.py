@@ -21,7 +21,7 @@ from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.searching import Searching
 from checker.tools.diff.version_modules import list_functions
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.text_versions import IMPORTS, compare, edited, outcomes
+from tests.tools.diff.text_versions import IMPORTS, apply_edits, compare, outcomes
 
 WALLET = """
 from typing import Literal
@@ -80,7 +80,7 @@ BODY = "return self.is_funded(s) and s.balance < 9"
 
 
 def compare_wallets(folder, *edits):
-    return compare(folder, WALLET, edited(WALLET, *edits), "Wallet")
+    return compare(folder, WALLET, apply_edits(WALLET, *edits), "Wallet")
 
 
 @pytest.mark.parametrize(
@@ -131,14 +131,14 @@ def test_a_renamed_constant_is_raised_and_each_report_gives_its_value(tmp_path):
         ("parts", "chunks"),
     )
     assert outcomes(difference)["solvent"] == "lost"
-    [finding] = [each for each in DifferenceReport((difference,)).findings if each.level == "error"]
+    [finding] = [entry for entry in DifferenceReport((difference,)).findings if entry.level == "error"]
     assert "chunks=3" in finding.message
 
 
 def test_an_interrupted_run_does_not_claim_that_lines_never_ran(tmp_path, monkeypatch):
     compare_wallets(tmp_path, ("s.balance -= amount", "s.balance = s.balance - amount + 0 * self.parts"))
     monkeypatch.setattr(Searching, "is_over", lambda self: self.label == "running the changed lines")
-    versions = two_versions(*(f"{tmp_path / each / 'spec.py'}:Wallet" for each in ("old", "new")))
+    versions = two_versions(*(f"{tmp_path / version / 'spec.py'}:Wallet" for version in ("old", "new")))
     difference = compare_versions(*versions, ComparisonRequest())
     assert (difference.exit_code, difference.unrun, difference.cut_short) == (3, (), True)
 
@@ -198,8 +198,8 @@ def test_a_conjunct_must_not_disturb_the_old_definition(old, new, is_stronger):
 
 
 def test_a_renamed_constant_changes_no_assertion(tmp_path):
-    old = edited(WALLET, ("s.balance <= 4", "s.balance <= 2 * self.parts"))
-    assert not compare(tmp_path, old, edited(old, ("parts", "chunks")), "Wallet").weakened
+    old = apply_edits(WALLET, ("s.balance <= 4", "s.balance <= 2 * self.parts"))
+    assert not compare(tmp_path, old, apply_edits(old, ("parts", "chunks")), "Wallet").weakened
 
 
 def draw_test(random, names, depth):
@@ -300,7 +300,7 @@ def brief(monkeypatch):
 
 @pytest.mark.usefixtures("brief")
 def test_the_old_remember_is_evaluated_on_the_new_steps_and_the_trace_shows_timers(tmp_path):
-    new = edited(
+    new = apply_edits(
         TICKETS, FORGETS, ("Durable[Annotated[int, Between(0, 4)]]", "Annotated[int, Between(0, 4)]")
     )
     difference = compare(tmp_path, TICKETS, new, "Tickets", ["no_reuse"])
@@ -321,7 +321,7 @@ def test_the_old_remember_is_evaluated_on_the_new_steps_and_the_trace_shows_time
     ],
 )
 def test_an_edited_history_and_a_narrower_request_are_inconclusive(tmp_path, edit, word):
-    difference = compare(tmp_path, TICKETS, edited(TICKETS, edit), "Tickets", ["no_reuse"])
+    difference = compare(tmp_path, TICKETS, apply_edits(TICKETS, edit), "Tickets", ["no_reuse"])
     assert difference.exit_code == 3
     assert any(word in point.text and point.at for point in difference.open_points)
 
@@ -330,7 +330,7 @@ def test_a_function_that_the_spec_calls_is_no_test(tmp_path):
     helpers = "def test_and_set(): ...\ndef acquire(): test_and_set()\ndef test_wallet(): ...\n"
     (tmp_path / "spec.py").write_text(IMPORTS + helpers + WALLET)
     version, _ = two_versions(*[f"{tmp_path / 'spec.py'}:Wallet"] * 2)
-    assert {each.__name__ for each in list_functions(version.cls)} == {"test_and_set", "acquire"}
+    assert {function.__name__ for function in list_functions(version.cls)} == {"test_and_set", "acquire"}
 
 
 def test_bytecode_outside_the_repository_is_no_input(tmp_path, monkeypatch):
@@ -338,7 +338,7 @@ def test_bytecode_outside_the_repository_is_no_input(tmp_path, monkeypatch):
     recorded = dependencies.Dependencies()
     for name in ("cache/repo/spec.cpython-311.pyc", "cache/limits.txt", "cached/data.pyc"):
         dependencies._record_open(recorded, tmp_path / name, os.O_RDONLY)
-    assert {os.path.basename(each.subject) for each in recorded.inputs} == {"limits.txt", "data.pyc"}
+    assert {os.path.basename(input_.subject) for input_ in recorded.inputs} == {"limits.txt", "data.pyc"}
 
 
 RETRIES = """

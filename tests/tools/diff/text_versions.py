@@ -19,7 +19,7 @@ from checker.lang import *
 """
 
 
-def edited(text: str, *edits: tuple[str, str]) -> str:
+def apply_edits(text: str, *edits: tuple[str, str]) -> str:
     """A text with replacements, each of which must apply."""
     for before, after in edits:
         assert before in text, before
@@ -52,8 +52,8 @@ def compare_classes(folder: Path, text: str, old: str, new: str) -> Difference:
 
 def outcomes(difference: Difference) -> dict[str, str]:
     """The outcomes of the properties that are not simply kept."""
-    return {one.name: one.outcome for one in difference.properties if one.outcome != "kept"}
+    return {prop.name: prop.outcome for prop in difference.properties if prop.outcome != "kept"}
 
 
-def same_steps(old, new):
+def has_same_steps(old, new):
     return PropertyMatcher(old, new).has_same_steps()

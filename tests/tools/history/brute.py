@@ -100,15 +100,15 @@ def _set(op: Operation, state: Any) -> Iterator[Answer]:
     if op.f == "read":
         yield [*state], None, state
     else:
-        there = {*state} - {op.value}
-        yield True, None, tuple(sorted(there | {op.value} if op.f == "add" else there))
+        contents = {*state} - {op.value}
+        yield True, None, tuple(sorted(contents | {op.value} if op.f == "add" else contents))
 
 
 def _unique(op: Operation, state: Any) -> Iterator[Answer]:
     """Yield every small number that has not been issued yet."""
-    for one in range(1, LARGEST + 1):
-        if one not in state:
-            yield one, None, tuple(sorted((*state, one)))
+    for size in range(1, LARGEST + 1):
+        if size not in state:
+            yield size, None, tuple(sorted((*state, size)))
 
 
 def _text(op: Operation, state: Any) -> Iterator[Answer]:
@@ -142,15 +142,15 @@ def _bank(op: Operation, state: Any) -> Iterator[Answer]:
 
 def _transactions(op: Operation, state: Any) -> Iterator[Answer]:
     """Run a transaction. Upper-case keys hold lists."""
-    there, seen = dict(state), []
+    contents, seen = dict(state), []
     for f, key, value in op.value:
         if f == "append":
-            there[key] = (*there.get(key, ()), value)
+            contents[key] = (*contents.get(key, ()), value)
         elif f == "w":
-            there[key] = value
-        found = there.get(key, () if key.isupper() else None)
-        seen.append([f, key, (list(found) if key.isupper() else found) if f == "r" else value])
-    yield seen, None, tuple(sorted(there.items()))
+            contents[key] = value
+        current = contents.get(key, () if key.isupper() else None)
+        seen.append([f, key, (list(current) if key.isupper() else current) if f == "r" else value])
+    yield seen, None, tuple(sorted(contents.items()))
 
 
 def fits(op: Operation, result: Any, version: int | None) -> bool:
@@ -171,11 +171,11 @@ def _possible(
 ) -> bool:
     """True if one object for each key can give these responses in this order."""
     for op in order:
-        place = keys.index(op.key)
+        index = keys.index(op.key)
         states = {
-            (*state[:place], new, *state[place + 1 :])
+            (*state[:index], new, *state[index + 1 :])
             for state in states
-            for result, version, new in answers(name, op, state[place])
+            for result, version, new in answers(name, op, state[index])
             if fits(op, result, version)
         }
         if not states:
@@ -186,25 +186,26 @@ def _possible(
 def before(model: str) -> Callable[[Operation, Operation], bool]:
     """Return the precedence relation that a consistency model imposes on operations."""
     if model in ("linearizable", "strict-serialisable"):
-        return lambda one, other: (
-            one.outcome is Outcome.OK and ((one.returned or 0) < other.called or _earlier_part(one, other))
+        return lambda first, other: (
+            first.outcome is Outcome.OK
+            and ((first.returned or 0) < other.called or _earlier_part(first, other))
         )
     if model == "sequential":
         # A pending operation does not have to precede any other.
-        return lambda one, other: (
-            (one.process == other.process and one.called < other.called and one.outcome is Outcome.OK)
-            or _earlier_part(one, other)
+        return lambda first, other: (
+            (first.process == other.process and first.called < other.called and first.outcome is Outcome.OK)
+            or _earlier_part(first, other)
         )
     return _earlier_part
 
 
-def _earlier_part(one: Operation, other: Operation) -> bool:
+def _earlier_part(first: Operation, other: Operation) -> bool:
     """True if both operations are parts of one call, in this order."""
-    parts = one.part is not None and other.part is not None and one.part < other.part
-    return parts and (one.process, one.called) == (other.process, other.called)
+    parts = first.part is not None and other.part is not None and first.part < other.part
+    return parts and (first.process, first.called) == (other.process, other.called)
 
 
-def chosen(operations: Sequence[Operation]) -> Iterator[list[Operation]]:
+def iter_completions(operations: Sequence[Operation]) -> Iterator[list[Operation]]:
     """Yield the completed operations together with each subset of the pending ones."""
     bound = [op for op in operations if op.outcome is Outcome.OK]
     free = [op for op in operations if op.outcome is Outcome.UNKNOWN]
@@ -219,9 +220,11 @@ def holds(name: str, model: str, operations: Sequence[Operation]) -> bool:
     start = {tuple(START[name] for _ in keys)}
     first = before(model)
     return any(
-        not any(first(later, one) for place, one in enumerate(order) for later in order[place + 1 :])
+        not any(
+            first(later, operation) for index, operation in enumerate(order) for later in order[index + 1 :]
+        )
         and _possible(name, order, start, keys)
-        for some in chosen(operations)
+        for some in iter_completions(operations)
         for order in permutations(some)
     )
 
@@ -234,41 +237,41 @@ def partial_orders(count: int) -> list[frozenset[tuple[int, int]]]:
     """Return all strict partial orders on `count` elements."""
     if count == 0:
         return [frozenset()]
-    last, found = count - 1, []
+    last, subsets = count - 1, []
     for order in partial_orders(count - 1):
         for sides in range(3**last):
-            side = [sides // 3**place % 3 for place in range(last)]
-            pairs = {(place, last) for place in range(last) if side[place] == 1}
-            pairs |= {(last, place) for place in range(last) if side[place] == 2}
+            side = [sides // 3**index % 3 for index in range(last)]
+            pairs = {(index, last) for index in range(last) if side[index] == 1}
+            pairs |= {(last, index) for index in range(last) if side[index] == 2}
             every = order | pairs
             if all((a, d) in every for a, b in every for c, d in every if b == c):
-                found.append(frozenset(every))
-    return found
+                subsets.append(frozenset(every))
+    return subsets
 
 
 def causal(operations: Sequence[Operation]) -> bool:
     """True if there is a causal order in which each operation's causal past explains its response."""
-    return any(_causal(some) for some in chosen(operations))
+    return any(_causal(some) for some in iter_completions(operations))
 
 
 def _causal(some: Sequence[Operation]) -> bool:
     session = {
         (a, b)
-        for a, one in enumerate(some)
+        for a, first in enumerate(some)
         for b, other in enumerate(some)
-        if one.process == other.process and one.called < other.called and one.outcome is Outcome.OK
+        if first.process == other.process and first.called < other.called and first.outcome is Outcome.OK
     }
     return any(
-        session <= order and all(_explained(some, order, place) for place in range(len(some)))
+        session <= order and all(_is_explained(some, order, index) for index in range(len(some)))
         for order in partial_orders(len(some))
     )
 
 
-def _explained(some: Sequence[Operation], order: frozenset[tuple[int, int]], place: int) -> bool:
-    read = some[place]
+def _is_explained(some: Sequence[Operation], order: frozenset[tuple[int, int]], index: int) -> bool:
+    read = some[index]
     if read.f != "read" or read.outcome is not Outcome.OK:
         return True
-    writes = [a for a, b in order if b == place and some[a].f == "write" and some[a].key == read.key]
+    writes = [a for a, b in order if b == index and some[a].f == "write" and some[a].key == read.key]
     if not writes:
         return read.result is None
     last = [a for a in writes if not any((a, b) in order for b in writes)]

@@ -14,12 +14,12 @@ from tests.tools.history.brute import START, answers
 
 def steps(random: Random, value: Callable[[], int], keys: str = "xyXY") -> list[list[Any]]:
     """Return a random transaction. Upper-case keys hold lists."""
-    found: list[list[Any]] = []
+    steps: list[list[Any]] = []
     for _ in range(random.choice([1, 2, 2, 3])):
         key = random.choice(keys)
         change = "append" if key.isupper() else "w"
-        found.append(["r", key, None] if random.random() < 0.5 else [change, key, value()])
-    return found
+        steps.append(["r", key, None] if random.random() < 0.5 else [change, key, value()])
+    return steps
 
 
 CALLS: dict[str, Any] = {
@@ -61,14 +61,14 @@ def history(
     """Return a random history of up to three processes. `calls` generates each operation."""
     state = dict.fromkeys(range(keys), START[name])
     waiting: dict[int, tuple[Operation, bool, Any]] = {}
-    done: list[Operation] = []
+    completed: list[Operation] = []
     process, fresh, clock = 0, 3, 0
     processes = [0, 1, 2]
-    while len(done) + len(waiting) < count or any(random.random() < 0.9 for _ in waiting):
+    while len(completed) + len(waiting) < count or any(random.random() < 0.9 for _ in waiting):
         clock += 1
         process = random.choice(processes)
         if process not in waiting:
-            if len(done) + len(waiting) < count:
+            if len(completed) + len(waiting) < count:
                 f, value = (calls or CALLS[name])(random)
                 key = random.randrange(keys) if keys > 1 else None
                 expects = random.choice([None, 0, 1, 2]) if versions and f == "put" else None
@@ -79,39 +79,39 @@ def history(
             continue
         call, took, answer = waiting[process]
         if not took:
-            place = call.key or 0
-            able = list(answers(name, call, state[place]))[:2]
+            slot = call.key or 0
+            able = list(answers(name, call, state[slot]))[:2]
             answer = random.choice(able) if able else None
             if answer is not None:
-                state[place] = answer[2]
+                state[slot] = answer[2]
             waiting[process] = (call, True, answer)
             if random.random() < 0.5:
                 continue
         del waiting[process]
         if answer is None:
-            done.append(evolve(call, outcome=Outcome.FAIL, returned=clock))
+            completed.append(evolve(call, outcome=Outcome.FAIL, returned=clock))
         elif random.random() < 0.2:
-            done.append(call)
+            completed.append(call)
             processes[processes.index(process)] = fresh
             fresh += 1
         else:
-            done.append(_answered(call, answer, clock, random, versions))
-    return [*done, *(call for call, _, _ in waiting.values())]
+            completed.append(_complete(call, answer, clock, random, versions))
+    return [*completed, *(call for call, _, _ in waiting.values())]
 
 
-def _answered(call: Operation, answer: Any, clock: int, random: Random, versions: bool) -> Operation:
+def _complete(call: Operation, answer: Any, clock: int, random: Random, versions: bool) -> Operation:
     result, version, _ = answer
     if random.random() < 0.15:
-        result = _altered(call, result, random)
+        result = _alter(call, result, random)
     if call.f == "put" and result is False and call.expects is None:
         result = True
-    given = version if versions and random.random() < 0.6 else None
-    if given is not None and random.random() < 0.1:
-        given += 1
-    return evolve(call, outcome=Outcome.OK, returned=clock, result=result, version=given)
+    expected_version = version if versions and random.random() < 0.6 else None
+    if expected_version is not None and random.random() < 0.1:
+        expected_version += 1
+    return evolve(call, outcome=Outcome.OK, returned=clock, result=result, version=expected_version)
 
 
-def _altered(call: Operation, result: Any, random: Random) -> Any:
+def _alter(call: Operation, result: Any, random: Random) -> Any:
     if call.f == "txn":
         return [[f, key, _otherwise(value, random) if f == "r" else value] for f, key, value in result]
     if isinstance(result, list):

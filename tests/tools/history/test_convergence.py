@@ -82,7 +82,8 @@ def test_a_key_without_a_final_read_is_inconclusive() -> None:
 @pytest.mark.parametrize("mark", ["final", "Final", ":final?"])
 def test_the_final_mark_has_any_spelling(tmp_path: Path, mark: str) -> None:
     events = [
-        {"process": 0, "type": kind, "f": "read", "value": None, mark: True} for kind in ("invoke", "ok")
+        {"process": 0, "type": event_type, "f": "read", "value": None, mark: True}
+        for event_type in ("invoke", "ok")
     ]
     (tmp_path / "history.json").write_text(json.dumps(events))
     assert [op.final for op in read_history(tmp_path / "history.json")] == [True]

@@ -38,46 +38,48 @@ def pair(name: str) -> list[Operation]:
 @pytest.mark.parametrize("model", LOCAL)
 @pytest.mark.parametrize("name", SEEN)
 def test_a_failed_operation_whose_effect_was_observed_is_named(name: str, model: str) -> None:
-    found = judge(pair(name), object=name, model=model).violation
-    assert found is not None
-    assert found.failed == pair(name)[0]
-    assert len(found.why) == 1
-    assert "of process 2 failed, but" in found.why[0]
-    assert found.why[0].endswith("of process 1 shows its effect")
+    violation = judge(pair(name), object=name, model=model).violation
+    assert violation is not None
+    assert violation.failed == pair(name)[0]
+    assert len(violation.why) == 1
+    assert "of process 2 failed, but" in violation.why[0]
+    assert violation.why[0].endswith("of process 1 shows its effect")
 
 
 def test_a_failed_cas_is_named_when_an_earlier_write_enabled_it() -> None:
-    found = judge(
+    violation = judge(
         [
             Operation(0, "write", 1, called=0, returned=1),
             Operation(2, "cas", [1, 2], called=2, returned=3, outcome=Outcome.FAIL),
             Operation(1, "read", None, 2, called=4, returned=5),
         ]
     ).violation
-    assert found is not None
-    assert found.why == ("`cas 1 to 2` of process 2 failed, but `read → 2` of process 1 shows its effect",)
+    assert violation is not None
+    assert violation.why == (
+        "`cas 1 to 2` of process 2 failed, but `read → 2` of process 1 shows its effect",
+    )
 
 
 @pytest.mark.parametrize("name", ["cas-register", "set", "queue", "lock", "transactions"])
 def test_the_named_operation_would_explain_the_responses(name: str) -> None:
     """Some operations that took effect are recorded as failed."""
-    met = 0
+    checked = 0
     for seed in range(250):
         random = Random(seed)
         operations = [
-            evolve(each, outcome=Outcome.FAIL, result=None)
-            if each.known and each.f not in ("read", "dequeue") and random.random() < 0.4
-            else each
-            for each in history(name, random, 5)
+            evolve(operation, outcome=Outcome.FAIL, result=None)
+            if operation.known and operation.f not in ("read", "dequeue") and random.random() < 0.4
+            else operation
+            for operation in history(name, random, 5)
         ]
-        if not any(each.known for each in operations):
+        if not any(operation.known for operation in operations):
             continue
-        found = judge(operations, object=name, initial=INITIAL.get(name)).violation
-        if found is None or found.failed is None:
+        violation = judge(operations, object=name, initial=INITIAL.get(name)).violation
+        if violation is None or violation.failed is None:
             continue
-        met += 1
-        there = with_free(operations, found.operations)
-        assert not brute.holds(name, "linearizable", there), seed
-        explained = evolve(found.failed, outcome=Outcome.UNKNOWN, result=None, returned=None)
-        assert brute.holds(name, "linearizable", [*there, explained]), seed
-    assert met > 5
+        checked += 1
+        extended = with_free(operations, violation.operations)
+        assert not brute.holds(name, "linearizable", extended), seed
+        explained = evolve(violation.failed, outcome=Outcome.UNKNOWN, result=None, returned=None)
+        assert brute.holds(name, "linearizable", [*extended, explained]), seed
+    assert checked > 5

@@ -21,10 +21,10 @@ CASES = [
 def test_a_history_gets_the_verdict_in_its_name(file: Path, word: str) -> None:
     model = word.removeprefix("not-")
     assert model in VERDICTS
-    found = judge(read_history(file).operations, model=model)
-    assert found.object == file.name.split(".")[1]
-    assert found.holds is not word.startswith("not-")
-    assert found.unknown is None
+    result = judge(read_history(file).operations, model=model)
+    assert result.object == file.name.split(".")[1]
+    assert result.holds is not word.startswith("not-")
+    assert result.unknown is None
 
 
 def test_a_numeric_key_can_have_an_initial_value() -> None:
@@ -36,13 +36,13 @@ def test_a_numeric_key_can_have_an_initial_value() -> None:
 
 
 def test_a_key_used_as_both_number_and_string_gets_a_note() -> None:
-    found = judge(
+    result = judge(
         [
             Operation(0, "put", 5, key=1, called=0, returned=1),
             Operation(0, "get", key="1", called=2, returned=3),
         ]
     )
-    assert found.notes == ('1 and "1" are treated as two keys: one is a number, the other a string',)
+    assert result.notes == ('1 and "1" are treated as two keys: one is a number, the other a string',)
 
 
 SILENT = {
@@ -59,13 +59,13 @@ SILENT = {
 @pytest.mark.parametrize("name", SILENT)
 def test_a_history_without_reads_is_inconclusive(name: str, model: str) -> None:
     changes = [
-        Operation(0, f, value, called=place, returned=place + 0.5)
-        for place, (f, value) in enumerate(SILENT[name])
+        Operation(0, f, value, called=index, returned=index + 0.5)
+        for index, (f, value) in enumerate(SILENT[name])
     ]
-    found = judge(changes, object=name, model=model)
-    assert found.unknown == "no read completed, so nothing was checked"
-    assert found.says_nothing
-    assert found.exit_code == 3
+    result = judge(changes, object=name, model=model)
+    assert result.unknown == "no read completed, so nothing was checked"
+    assert result.says_nothing
+    assert result.exit_code == 3
 
 
 def test_known_initial_balances_reveal_an_overdraft_without_a_read() -> None:

@@ -58,7 +58,7 @@ def test_an_operation_with_an_unknown_outcome_is_pending(tmp_path: Path) -> None
 def test_an_event_may_have_any_fields_of_an_operation(tmp_path: Path, name: str) -> None:
     event = {"process": 0, "f": "read", "value": None, "call": 1, "input": 2, "output": float("nan")}
     events = [event | {name: "invoke"}, event | {name: "ok"}]
-    write = [{"process": 1, "type": kind, "f": "write", "value": 1} for kind in ("invoke", "ok")]
+    write = [{"process": 1, "type": event_type, "f": "write", "value": 1} for event_type in ("invoke", "ok")]
     assert check(tmp_path, *events, *write).holds
 
 

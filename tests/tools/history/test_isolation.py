@@ -214,8 +214,8 @@ def compare_with_oracle(seeds: range, *, unique: bool) -> Counter[tuple[bool, ..
                 continue
             assert result.holds == valid, (seed, level)
             if violation := result.violation:
-                shown = set(map(id, violation.operations))
-                relaxed = [freed(op) if op.known and id(op) not in shown else op for op in history]
+                reported = set(map(id, violation.operations))
+                relaxed = [freed(op) if op.known and id(op) not in reported else op for op in history]
                 assert not is_valid(relaxed, level), (seed, level)
                 assert violation.anomaly, (seed, level)
                 if unique:

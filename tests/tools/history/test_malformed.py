@@ -95,10 +95,10 @@ MEANINGLESS = {
 
 @pytest.mark.parametrize("events", MEANINGLESS, ids=range(len(MEANINGLESS)))
 def test_meaningless_operations_are_refused(events: tuple[str, ...], tmp_path: Path) -> None:
-    code, named = MEANINGLESS[events]
+    code, expected = MEANINGLESS[events]
     history = read_history(read(tmp_path, *events))
     with pytest.raises(CallError) as caught:
-        judge(history.operations, object=named)
+        judge(history.operations, object=expected)
     assert caught.value.problem.code == code
 
 

@@ -20,17 +20,17 @@ INITIAL = {"bank": {"a": 2, "b": 1}}
 
 def compare(name: str, model: str, seeds: range, many: int, keys: int, versions: bool = False) -> set[bool]:
     """Compare the checker with brute force on random histories, and return the verdicts that occurred."""
-    met = set()
+    outcomes = set()
     for seed in seeds:
         operations = history(name, Random(seed), many, keys, versions)
-        found = judge(operations, model=model, object=name, initial=INITIAL.get(name))
-        if found.says_nothing:
+        result = judge(operations, model=model, object=name, initial=INITIAL.get(name))
+        if result.says_nothing:
             assert brute.holds(name, model, operations), (seed, operations)
             continue
-        assert found.verdict is not Verdict.UNKNOWN
-        assert found.holds == brute.holds(name, model, operations), (seed, operations)
-        met.add(found.holds)
-    return met
+        assert result.verdict is not Verdict.UNKNOWN
+        assert result.holds == brute.holds(name, model, operations), (seed, operations)
+        outcomes.add(result.holds)
+    return outcomes
 
 
 @pytest.mark.parametrize(("name", "model"), CASES)
@@ -49,14 +49,14 @@ def test_versions_agree_with_brute_force(model: str) -> None:
 
 
 def test_causal_consistency_agrees_with_brute_force() -> None:
-    met = set()
+    outcomes = set()
     for seed in range(600):
         operations = history("register", Random(seed), 4, keys=1 + seed % 2)
-        found = judge(operations, model="causal", object="register")
-        if not found.says_nothing:
-            assert found.holds == brute.causal(operations), (seed, operations)
-            met.add(found.holds)
-    assert met == {True, False}
+        result = judge(operations, model="causal", object="register")
+        if not result.says_nothing:
+            assert result.holds == brute.causal(operations), (seed, operations)
+            outcomes.add(result.holds)
+    assert outcomes == {True, False}
 
 
 @pytest.mark.parametrize("model", LOCAL)
@@ -71,7 +71,7 @@ def test_a_queue_may_have_initial_contents(model: str, monkeypatch: pytest.Monke
 @pytest.mark.parametrize("model", LOCAL)
 def test_appends_of_longer_strings_agree_with_brute_force(model: str) -> None:
     """Some results split into their appended parts in only one way, and others are ambiguous."""
-    met = set()
+    outcomes = set()
     for seed in range(800, 1200):
         random = Random(seed)
         parts = random.choice([["a", "b", "ab", "ba", "aba", ""], ["ax", "bx", "cx", "dx", "ex", "fx"]])
@@ -82,18 +82,18 @@ def test_appends_of_longer_strings_agree_with_brute_force(model: str) -> None:
             return f, None if f == "get" else parts.pop()
 
         operations = history("text", random, 6, calls=call)
-        found = judge(operations, model=model, object="text")
-        if not found.says_nothing:
-            assert found.holds == brute.holds("text", model, operations), (seed, operations)
-            met.add(found.holds)
-    assert met == {True, False}
+        result = judge(operations, model=model, object="text")
+        if not result.says_nothing:
+            assert result.holds == brute.holds("text", model, operations), (seed, operations)
+            outcomes.add(result.holds)
+    assert outcomes == {True, False}
 
 
 @pytest.mark.parametrize("keys", ["XY", "xy", "xY"])
 @pytest.mark.parametrize("model", LOCAL)
 def test_transactions_that_write_each_value_once(model: str, keys: str) -> None:
     """The reads-from relation then decides the verdict without a search."""
-    met = set()
+    outcomes = set()
     for seed in range(400):
         random, values = Random(seed), count(1)
 
@@ -101,8 +101,8 @@ def test_transactions_that_write_each_value_once(model: str, keys: str) -> None:
             return "txn", steps(random, lambda: next(values), keys)
 
         operations = history("transactions", random, 6, calls=call)
-        found = judge(operations, model=model, object="transactions")
-        if not found.says_nothing:
-            assert found.holds == brute.holds("transactions", model, operations), (seed, operations)
-            met.add(found.holds)
-    assert met == {True, False}
+        result = judge(operations, model=model, object="transactions")
+        if not result.says_nothing:
+            assert result.holds == brute.holds("transactions", model, operations), (seed, operations)
+            outcomes.add(result.holds)
+    assert outcomes == {True, False}

@@ -41,15 +41,16 @@ EVENTS = st.lists(
 )
 
 
-def event_of(given: dict[str, Any]) -> tuple[Any, ...]:
+def event_of(fields: dict[str, Any]) -> tuple[Any, ...]:
     names = ("process", "type", "f", "key", "value", "version")
-    return tuple(same(given.get(name)) for name in names)
+    return tuple(same(fields.get(name)) for name in names)
 
 
 def read(text: str) -> list[tuple[Any, ...]]:
     _, events = _events(text, "h")
     return [
-        tuple(map(same, (one.process, one.type, one.f, one.key, one.value, one.version))) for one in events
+        tuple(map(same, (event.process, event.type, event.f, event.key, event.value, event.version)))
+        for event in events
     ]
 
 

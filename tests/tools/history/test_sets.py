@@ -19,7 +19,7 @@ from tests.tools.history.random_histories import history
 from tests.tools.history.test_oracle import LOCAL
 
 
-def growing(seed: int, *, once: bool, many: int = 6) -> list[Operation]:
+def grow_only_history(seed: int, *, once: bool, many: int = 6) -> list[Operation]:
     """Return a random history without `remove`, with some wrong reads. With `once`, each value is added once."""
     values = count(1)
 
@@ -29,86 +29,89 @@ def growing(seed: int, *, once: bool, many: int = 6) -> list[Operation]:
         return "add", next(values) if once else random.choice([1, 2])
 
     random = Random(seed)
-    found = history("set", random, many, calls=call)
-    added = [each.value for each in found if each.f == "add"] or [1]
+    operations = history("set", random, many, calls=call)
+    added = [operation.value for operation in operations if operation.f == "add"] or [1]
     return [
-        evolve(each, result=sorted({*each.result} ^ {random.choice(added)}))
-        if each.f == "read" and each.known and random.random() < 0.2
-        else each
-        for each in found
+        evolve(operation, result=sorted({*operation.result} ^ {random.choice(added)}))
+        if operation.f == "read" and operation.known and random.random() < 0.2
+        else operation
+        for operation in operations
     ]
 
 
 @pytest.mark.parametrize("once", [True, False])
 @pytest.mark.parametrize("model", LOCAL)
 def test_a_grow_only_set_agrees_with_brute_force(model: str, once: bool) -> None:
-    met = set()
+    outcomes = set()
     for seed in range(250):
-        operations = growing(seed, once=once)
-        if any(each.known and each.f == "read" for each in operations):
-            found = judge(operations, model=model, object="set")
-            assert found.holds == brute.holds("set", model, operations), (seed, operations)
-            met.add(found.holds)
-    assert met == {True, False}
+        operations = grow_only_history(seed, once=once)
+        if any(operation.known and operation.f == "read" for operation in operations):
+            result = judge(operations, model=model, object="set")
+            assert result.holds == brute.holds("set", model, operations), (seed, operations)
+            outcomes.add(result.holds)
+    assert outcomes == {True, False}
 
 
 @pytest.mark.parametrize("once", [True, False])
 def test_sorting_gives_a_valid_order_or_a_real_contradiction(once: bool) -> None:
-    met = {"order": 0, "contradiction": 0}
+    outcomes = {"order": 0, "contradiction": 0}
     for seed in range(300):
-        operations = growing(seed, once=once)
-        bound = [each for each in operations if each.known]
-        free = [each for each in operations if each.outcome is Outcome.UNKNOWN]
-        found = Set().linearize(bound, free, Budget().start_meter())
-        assert found is not UNDECIDED
-        if isinstance(found, Contradiction):
-            met["contradiction"] += 1
-            mine = {id(each) for each in found.operations}
+        operations = grow_only_history(seed, once=once)
+        bound = [op for op in operations if op.known]
+        free = [op for op in operations if op.outcome is Outcome.UNKNOWN]
+        result = Set().linearize(bound, free, Budget().start_meter())
+        assert result is not UNDECIDED
+        if isinstance(result, Contradiction):
+            outcomes["contradiction"] += 1
+            mine = {id(op) for op in result.operations}
             others = [
-                each if id(each) in mine else evolve(each, outcome=Outcome.UNKNOWN, result=None)
-                for each in operations
-                if each.outcome is not Outcome.FAIL
+                op if id(op) in mine else evolve(op, outcome=Outcome.UNKNOWN, result=None)
+                for op in operations
+                if op.outcome is not Outcome.FAIL
             ]
             assert not brute.holds("set", "linearizable", others), seed
             continue
-        met["order"] += 1
-        assert {id(each) for each in bound} <= {id(each) for each in found}
-        there: set[int] = set()
+        outcomes["order"] += 1
+        assert {id(op) for op in bound} <= {id(op) for op in result}
+        members: set[int] = set()
         latest = float("-inf")
-        for each in found:
-            assert each.until >= latest, "nothing comes after what was called when it had returned"
-            latest = max(latest, each.called)
-            there |= {each.value} if each.f == "add" else set()
-            assert each.f == "add" or {*each.result} == there
-    assert min(met.values()) > 50
+        for operation in result:
+            assert operation.until >= latest, "nothing comes after what was called when it had returned"
+            latest = max(latest, operation.called)
+            members |= {operation.value} if operation.f == "add" else set()
+            assert operation.f == "add" or {*operation.result} == members
+    assert min(outcomes.values()) > 50
 
 
 def long_set(adds: int, every: int) -> list[Operation]:
     """Return overlapping adds, with a read after every `every` of them."""
-    found = []
-    for place in range(adds):
-        at = 10 * place
-        found.append(Operation(place % 5, "add", place, called=at, returned=at + 25))
-        if place % every == every - 1:
-            found.append(
-                Operation("reader", "read", result=[*range(place + 1)], called=at + 1, returned=at + 9)
+    operations = []
+    for index in range(adds):
+        at = 10 * index
+        operations.append(Operation(index % 5, "add", index, called=at, returned=at + 25))
+        if index % every == every - 1:
+            operations.append(
+                Operation("reader", "read", result=[*range(index + 1)], called=at + 1, returned=at + 9)
             )
-    return found
+    return operations
 
 
 def test_long_histories_need_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Meter, "tick", lambda _: pytest.fail("a search has begun"))
     right = long_set(4000, 10)
     assert judge(right).holds
-    stale = next(each for each in right if each.f == "read" and len(each.result) == 2000)
-    wrong = [evolve(each, result=each.result[5:]) if each is stale else each for each in right]
-    found = judge(wrong)
-    assert found.object == "set"
-    assert found.violation is not None
-    assert found.violation.culprit is not None
-    assert found.violation.culprit.called == stale.called
-    assert len(found.violation.operations) == 2
-    assert any(note.startswith("stale: 0, 1, 2, 3 and 4") for note in found.notes)
+    stale = next(operation for operation in right if operation.f == "read" and len(operation.result) == 2000)
+    wrong = [
+        evolve(operation, result=operation.result[5:]) if operation is stale else operation
+        for operation in right
+    ]
+    result = judge(wrong)
+    assert result.object == "set"
+    assert result.violation is not None
+    assert result.violation.culprit is not None
+    assert result.violation.culprit.called == stale.called
+    assert len(result.violation.operations) == 2
+    assert any(note.startswith("stale: 0, 1, 2, 3 and 4") for note in result.notes)
 
 
 def events(*lines: str) -> str:
@@ -157,28 +160,28 @@ WRONG = {
 }
 
 
-@pytest.mark.parametrize("why", WRONG)
-def test_the_explanation_says_what_happened_to_a_value(why: str, tmp_path: Path) -> None:
-    (tmp_path / "h.edn").write_text(events(*WRONG[why]))
-    found = judge(read_history(tmp_path / "h.edn").operations).violation
-    assert found is not None
-    assert found.why == (why,)
+@pytest.mark.parametrize("reason", WRONG)
+def test_the_explanation_says_what_happened_to_a_value(reason: str, tmp_path: Path) -> None:
+    (tmp_path / "h.edn").write_text(events(*WRONG[reason]))
+    violation = judge(read_history(tmp_path / "h.edn").operations).violation
+    assert violation is not None
+    assert violation.why == (reason,)
 
 
 def test_values_added_after_the_last_read_are_named() -> None:
-    found = judge(
+    result = judge(
         [
             Operation(0, "add", "a", called=0, returned=1),
             Operation(0, "read", result=["a"], called=2, returned=3),
             Operation(0, "add", "b", called=4, returned=5),
         ]
     )
-    assert found.holds
-    assert found.notes == ('never read, because no read was called afterwards: "b" (1 of 2 added values)',)
+    assert result.holds
+    assert result.notes == ('never read, because no read was called afterwards: "b" (1 of 2 added values)',)
 
 
 def test_the_order_and_the_number_of_members_do_not_matter() -> None:
     adds = [Operation(0, "add", value, called=value, returned=value) for value in (1, 2)]
-    found = judge([*adds, Operation(0, "read", result=[2, 1, 2], called=3, returned=4)])
-    assert found.holds
-    assert found.notes == ("1 read answered with a value more than once, which counts once: 2",)
+    result = judge([*adds, Operation(0, "read", result=[2, 1, 2], called=3, returned=4)])
+    assert result.holds
+    assert result.notes == ("1 read answered with a value more than once, which counts once: 2",)

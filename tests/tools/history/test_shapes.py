@@ -13,12 +13,12 @@ from checker.tools.history import Judgement, Operation, Outcome, judge, read_his
 from tests.tools.history import brute
 
 
-def judged(folder: Path, *lines: str, **how: str) -> Judgement:
+def check_events(folder: Path, *lines: str, **kwargs: str) -> Judgement:
     """Check EDN events that are written as `process type f value`."""
     parts = [line.split(" ", 3) for line in lines]
-    said = "".join(f"{{:process {p}, :type :{t}, :f :{f}, :value {v}}}\n" for p, t, f, v in parts)
-    (folder / "h.edn").write_text(said)
-    return judge(read_history(folder / "h.edn").operations, **how)  # type: ignore[arg-type]
+    text = "".join(f"{{:process {p}, :type :{t}, :f :{f}, :value {v}}}\n" for p, t, f, v in parts)
+    (folder / "h.edn").write_text(text)
+    return judge(read_history(folder / "h.edn").operations, **kwargs)  # type: ignore[arg-type]
 
 
 WRITES = (
@@ -32,7 +32,7 @@ WRITES = (
 @pytest.mark.parametrize("second", ["[[:r 1 1] [:r 0 nil]]", "[[:r 1 1] [:r 0 1]]"])
 def test_lists_of_micro_operations_are_transactions_under_any_name(second: str, tmp_path: Path) -> None:
     """A long fork is not serializable, but a read that sees both writes is."""
-    found = judged(
+    result = check_events(
         tmp_path,
         *WRITES,
         "2 invoke read [[:r 0 nil] [:r 1 nil]]",
@@ -41,9 +41,9 @@ def test_lists_of_micro_operations_are_transactions_under_any_name(second: str, 
         f"3 ok read {second}",
         model="serialisable",
     )
-    assert found.object == "transactions"
-    assert found.holds == ("nil" not in second)
-    assert found.notes == (
+    assert result.object == "transactions"
+    assert result.holds == ("nil" not in second)
+    assert result.notes == (
         "the values are lists of micro-operations: `read`, `write` are checked as transactions",
     )
 
@@ -63,48 +63,48 @@ ETCD = (
 def test_pairs_of_version_and_value_are_checked_as_a_versioned_store(
     answer: str, right: bool, tmp_path: Path
 ) -> None:
-    found = judged(tmp_path, *ETCD, f"2 ok read [5 {answer}]")
-    assert (found.object, found.holds) == ("kv", right)
-    assert "a version and a value" in found.notes[-1]
+    result = check_events(tmp_path, *ETCD, f"2 ok read [5 {answer}]")
+    assert (result.object, result.holds) == ("kv", right)
+    assert "a version and a value" in result.notes[-1]
 
 
 @pytest.mark.parametrize(("answer", "right"), [([1, 3], True), ([2, 3], False), ([None, None], False)])
 def test_versions_need_no_keys(answer: list[int | None], right: bool) -> None:
-    found = judge(
+    result = judge(
         [
             Operation(0, "write", [None, 3], [1, 3], called=0, returned=1),
             Operation(0, "read", [None, None], answer, called=2, returned=3),
         ]
     )
-    assert (found.object, found.holds) == ("kv", right)
+    assert (result.object, result.holds) == ("kv", right)
 
 
 def test_written_pairs_are_plain_values_and_not_versions(tmp_path: Path) -> None:
-    found = judged(
+    result = check_events(
         tmp_path, "0 invoke write [1 2]", "0 ok write [1 2]", "1 invoke read nil", "1 ok read [1 2]"
     )
-    assert (found.object, found.holds, found.notes) == ("register", True, ())
+    assert (result.object, result.holds, result.notes) == ("register", True, ())
 
 
 @pytest.mark.parametrize(("rows", "right"), [("[0 1]", True), ("[1]", False), ("[]", False)])
 def test_rows_that_were_written_and_read_together_are_a_set(rows: str, right: bool, tmp_path: Path) -> None:
     writes = ("0 invoke write 0", "0 ok write 0", "1 invoke write 1", "1 ok write 1")
-    found = judged(tmp_path, *writes, "2 invoke read nil", f"2 ok read {rows}")
-    assert (found.object, found.holds) == ("set", right)
+    result = check_events(tmp_path, *writes, "2 invoke read nil", f"2 ok read {rows}")
+    assert (result.object, result.holds) == ("set", right)
 
 
 def test_final_read_is_treated_as_read(tmp_path: Path) -> None:
-    found = judged(
+    result = check_events(
         tmp_path, "0 invoke add 1", "0 ok add 1", "0 invoke final-read nil", "0 ok final-read #{1}"
     )
-    assert (found.object, found.holds) == ("set", True)
-    assert found.notes == ("treated `final-read` as `read`",)
+    assert (result.object, result.holds) == ("set", True)
+    assert result.notes == ("treated `final-read` as `read`",)
 
 
 @pytest.mark.parametrize("f", ["send", "insert", "inc", "watch", "lock"])
 def test_an_unsupported_operation_is_refused_with_the_closest_object(f: str, tmp_path: Path) -> None:
     with pytest.raises(CallError) as caught:
-        judged(tmp_path, f"0 invoke {f} 1", f"0 ok {f} 1")
+        check_events(tmp_path, f"0 invoke {f} 1", f"0 ok {f} 1")
     problem = caught.value.problem
     assert f"`{f}`" in problem.what
     assert "closest object is" in problem.instead
@@ -113,18 +113,18 @@ def test_an_unsupported_operation_is_refused_with_the_closest_object(f: str, tmp
 # -- drains --
 
 
-def draining(seed: int) -> list[Operation]:
+def drain_history(seed: int) -> list[Operation]:
     """Return a random queue history with some altered responses. `drain` dequeues until the queue is empty."""
     random = Random(seed)
     queue: list[int] = []
     running: dict[int, tuple[Operation, list[int] | None]] = {}
-    done: list[Operation] = []
+    completed: list[Operation] = []
     value = 0
     for moment in range(16):
         process = random.choice([0, 1, 2])
         if process not in running:
             f = random.choice(["enqueue", "enqueue", "dequeue", "drain"])
-            if len(done) + len(running) >= 5:
+            if len(completed) + len(running) >= 5:
                 continue
             value += f == "enqueue"
             call = Operation(process, f, value if f == "enqueue" else None, called=moment)
@@ -142,35 +142,37 @@ def draining(seed: int) -> list[Operation]:
         del running[process]
         if random.random() < 0.25 and isinstance(result, list):
             result = random.choice([result[::-1], result[1:], result[:-1]])
-        done.append(evolve(call, result=result, returned=moment))
-    return [*done, *(evolve(call, outcome=Outcome.UNKNOWN) for call, _ in running.values())]
+        completed.append(evolve(call, result=result, returned=moment))
+    return [*completed, *(evolve(call, outcome=Outcome.UNKNOWN) for call, _ in running.values())]
 
 
-def apart(operations: list[Operation]) -> list[Operation]:
+def expand_drains(operations: list[Operation]) -> list[Operation]:
     """Expand each `drain` into dequeues. A pending drain may have removed any values."""
-    found = []
-    for each in operations:
-        if each.f != "drain":
-            found.append(each)
-        elif each.known:
-            parts = [*each.result, None]
-            found += [evolve(each, f="dequeue", result=one, part=place) for place, one in enumerate(parts)]
+    expanded = []
+    for operation in operations:
+        if operation.f != "drain":
+            expanded.append(operation)
+        elif operation.known:
+            parts = [*operation.result, None]
+            expanded += [
+                evolve(operation, f="dequeue", result=part, part=index) for index, part in enumerate(parts)
+            ]
         else:
-            found += [evolve(each, f="dequeue") for _ in range(3)]
-    return found
+            expanded += [evolve(operation, f="dequeue") for _ in range(3)]
+    return expanded
 
 
 @pytest.mark.parametrize("model", ["linearizable", "sequential"])
 def test_a_queue_with_drains_agrees_with_brute_force(model: str) -> None:
-    met = set()
+    outcomes = set()
     for seed in range(400):
-        operations = draining(seed)
-        whole = apart(operations)
-        if len(whole) <= 7 and any(each.f == "drain" and each.known for each in operations):
-            found = judge(operations, model=model)
-            assert found.holds == brute.holds("queue", model, whole), (seed, operations)
-            met.add(found.holds)
-    assert met == {True, False}
+        operations = drain_history(seed)
+        whole = expand_drains(operations)
+        if len(whole) <= 7 and any(operation.f == "drain" and operation.known for operation in operations):
+            result = judge(operations, model=model)
+            assert result.holds == brute.holds("queue", model, whole), (seed, operations)
+            outcomes.add(result.holds)
+    assert outcomes == {True, False}
 
 
 @pytest.mark.parametrize(("answer", "right"), [([1, 2], True), ([2, 1], False)])
@@ -182,19 +184,19 @@ def test_the_values_of_one_drain_keep_their_order_under_each_model(answer: list[
 
 def test_a_value_that_a_drain_misses_is_lost(tmp_path: Path) -> None:
     enqueued = ("0 invoke enqueue 1", "0 ok enqueue 1", "0 invoke enqueue 2", "0 ok enqueue 2")
-    assert judged(tmp_path, *enqueued, "1 invoke drain nil", "1 ok drain [1 2]").holds
-    found = judged(tmp_path, *enqueued, "1 invoke drain nil", "1 ok drain [1]")
-    assert found.violation is not None
-    assert found.violation.culprit is not None
-    assert found.violation.culprit.said == "drain"
-    assert found.violation.why == ("2 was in the queue, and had not been dequeued",)
+    assert check_events(tmp_path, *enqueued, "1 invoke drain nil", "1 ok drain [1 2]").holds
+    result = check_events(tmp_path, *enqueued, "1 invoke drain nil", "1 ok drain [1]")
+    assert result.violation is not None
+    assert result.violation.culprit is not None
+    assert result.violation.culprit.said == "drain"
+    assert result.violation.why == ("2 was in the queue, and had not been dequeued",)
 
 
 def test_a_concurrent_enqueue_is_not_blamed_for_an_empty_dequeue(tmp_path: Path) -> None:
     """Only one of the two enqueues completed before the dequeue that found the queue empty."""
     overlaps = ("0 invoke enqueue 1", "1 invoke enqueue 2", "1 ok enqueue 2", "2 invoke dequeue nil")
-    found = judged(tmp_path, *overlaps, "2 ok dequeue nil", "0 ok enqueue 1")
-    assert found.violation is not None
-    assert found.violation.why == ("2 was in the queue, and had not been dequeued",)
-    alone = ("0 invoke enqueue 1", "2 invoke dequeue nil", "2 ok dequeue nil", "0 ok enqueue 1")
-    assert judged(tmp_path, *alone).holds
+    result = check_events(tmp_path, *overlaps, "2 ok dequeue nil", "0 ok enqueue 1")
+    assert result.violation is not None
+    assert result.violation.why == ("2 was in the queue, and had not been dequeued",)
+    base_events = ("0 invoke enqueue 1", "2 invoke dequeue nil", "2 ok dequeue nil", "0 ok enqueue 1")
+    assert check_events(tmp_path, *base_events).holds

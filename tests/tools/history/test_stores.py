@@ -14,7 +14,7 @@ from checker.engine.search.budget import Meter
 from checker.lang.errors import CallError
 from checker.tools.history import Operation, Outcome, Verdict, judge
 from checker.tools.history.wording import format_operation
-from tests.tools.history.brute import before, chosen
+from tests.tools.history.brute import before, iter_completions
 
 LARGEST = 7
 """Versions go up to here."""
@@ -41,19 +41,23 @@ def holds(condition: dict[str, Any], value: Any, version: int) -> bool:
         return bool(value == condition["value"])
     if "exists" in condition:
         return (value is not None) is condition["exists"]
-    wanted = condition["version"]
-    return value is None if wanted == 0 else value is not None and version == wanted
+    expected = condition["version"]
+    return value is None if expected == 0 else value is not None and version == expected
 
 
 def answers(op: Operation, cells: Cells) -> Iterator[tuple[Any, int | None, Cells]]:
     """Yield every response that a correct store may give, with the next state."""
     conditions, writes, reads = parts(op)
     at = {key: cells[KEYS.index(key)] for key in KEYS}
-    failed = [place for place, each in enumerate(conditions, 1) if not holds(each, *at[each["key"]])]
-    found = {key: [at[key][0], at[key][1]] for key in reads}
-    result = {"failed": failed, "get": found} if op.f == "txn" else found[op.key][0] if reads else not failed
+    failed = [
+        index for index, condition in enumerate(conditions, 1) if not holds(condition, *at[condition["key"]])
+    ]
+    entries = {key: [at[key][0], at[key][1]] for key in reads}
+    result = (
+        {"failed": failed, "get": entries} if op.f == "txn" else entries[op.key][0] if reads else not failed
+    )
     if failed or not writes:
-        yield result, found[op.key][1] if op.f == "get" else None, cells
+        yield result, entries[op.key][1] if op.f == "get" else None, cells
         return
     # Some stores do not count the deletion of a key that is not there.
     least = max(at[key][1] + (not at[key][0] is value is None) for key, value in writes.items())
@@ -80,14 +84,16 @@ def linearizable(operations: list[Operation]) -> bool:
     """True if some order that respects real time is possible."""
     first = before("linearizable")
     return any(
-        not any(first(later, one) for place, one in enumerate(order) for later in order[place + 1 :])
+        not any(
+            first(later, operation) for index, operation in enumerate(order) for later in order[index + 1 :]
+        )
         and possible(order)
-        for some in chosen(operations)
+        for some in iter_completions(operations)
         for order in permutations(some)
     )
 
 
-def drawn(random: Random) -> dict[str, Any]:
+def random_operation(random: Random) -> dict[str, Any]:
     """Return a random operation."""
     key, value = random.choice(KEYS), random.choice([1, 2])
     condition = random.choice([{"value": value}, {"version": random.choice([0, 1, 2])}, {"exists": True}])
@@ -112,14 +118,14 @@ def drawn(random: Random) -> dict[str, Any]:
 def history(random: Random, count: int) -> list[Operation]:
     """Return a history of a correct store, with some responses lost and some altered."""
     cells: Cells = ((None, 0),) * len(KEYS)
-    done = []
+    completed = []
     for process in range(count):
         called = 2.0 * process - random.choice([0, 0, 3, 5])
-        op = Operation(process, called=called, outcome=Outcome.UNKNOWN, **drawn(random))
+        op = Operation(process, called=called, outcome=Outcome.UNKNOWN, **random_operation(random))
         result, version, after = next(answers(op, cells))
         if random.random() < 0.3:  # its answer is lost, and perhaps it did nothing
             cells = random.choice([cells, after])
-            done.append(op)
+            completed.append(op)
             continue
         cells = after
         if random.random() < 0.1 and version:
@@ -127,54 +133,59 @@ def history(random: Random, count: int) -> list[Operation]:
         if random.random() < 0.1 and isinstance(result, dict):
             result = {
                 **result,
-                "get": {key: [random.choice([1, 2]), there[1]] for key, there in result["get"].items()},
+                "get": {key: [random.choice([1, 2]), entry[1]] for key, entry in result["get"].items()},
             }
-        done.append(
+        completed.append(
             evolve(op, outcome=Outcome.OK, returned=2.0 * process + 1, result=result, version=version)
         )
-    return done
+    return completed
 
 
 def test_stores_agree_with_brute_force() -> None:
     """This includes transactions whose outcome is unknown."""
-    met = {True: 0, False: 0}
+    outcomes = {True: 0, False: 0}
     for seed in range(500):
         operations = history(Random(seed), 5)
-        found = judge(operations, object="store")
-        if found.says_nothing:
+        result = judge(operations, object="store")
+        if result.says_nothing:
             continue
-        assert found.verdict is not Verdict.UNKNOWN
-        assert found.holds == linearizable(operations), (seed, operations)
-        met[found.holds] += 1
-    assert min(met.values()) > 50
+        assert result.verdict is not Verdict.UNKNOWN
+        assert result.holds == linearizable(operations), (seed, operations)
+        outcomes[result.holds] += 1
+    assert min(outcomes.values()) > 50
 
 
-def one(process: int, at: float, f: str, value: Any = None, result: Any = None, **more: Any) -> Operation:
+def completed_operation(
+    process: int, at: float, f: str, value: Any = None, result: Any = None, **kwargs: Any
+) -> Operation:
     """Return a completed operation."""
-    return Operation(process, f, value, result, called=at, returned=at + 0.5, **more)
+    return Operation(process, f, value, result, called=at, returned=at + 0.5, **kwargs)
 
 
 def test_a_write_whose_condition_was_false_is_a_violation() -> None:
     """The transaction took effect, although the value that it requires was never written."""
     history = [
-        one(0, 0, "put", "x", key="a", version=1),
-        one(0, 1, "txn", {"if": [{"key": "a", "value": "y"}], "put": {"b": "z"}}, version=2),
+        completed_operation(0, 0, "put", "x", key="a", version=1),
+        completed_operation(0, 1, "txn", {"if": [{"key": "a", "value": "y"}], "put": {"b": "z"}}, version=2),
     ]
-    found = judge(history)
-    assert (found.object, found.holds) == ("store", False)
-    assert found.violation is not None
-    labels = [format_operation(each) for each in found.violation.operations]
+    result = judge(history)
+    assert (result.object, result.holds) == ("store", False)
+    assert result.violation is not None
+    labels = [format_operation(operation) for operation in result.violation.operations]
     assert labels == ['txn if "a" is "y", put "b"="z" → (version 2)']
 
 
 def test_one_read_may_need_several_pending_writes() -> None:
     """The order in which the writes were invoked does not matter."""
-    lost = [Operation(place, "put", 1, key=key, outcome=Outcome.UNKNOWN) for place, key in enumerate("abc")]
+    lost = [Operation(index, "put", 1, key=key, outcome=Outcome.UNKNOWN) for index, key in enumerate("abc")]
     for keys, right in (("abc", True), ("abcd", False)):
-        found = {key: [1, place + 1] for place, key in enumerate(keys)}
+        entries = {key: [1, index + 1] for index, key in enumerate(keys)}
         for order in permutations(lost):
-            calls = [evolve(each, called=place) for place, each in enumerate(order)]
-            assert judge([*calls, one(9, 9, "txn", {"get": [*keys]}, {"get": found})]).holds is right
+            calls = [evolve(operation, called=index) for index, operation in enumerate(order)]
+            assert (
+                judge([*calls, completed_operation(9, 9, "txn", {"get": [*keys]}, {"get": entries})]).holds
+                is right
+            )
 
 
 def test_a_transaction_is_atomic() -> None:
@@ -182,9 +193,9 @@ def test_a_transaction_is_atomic() -> None:
     both = {"put": {"a": 1, "b": 1}}
     for second, right in ((1, True), (None, False)):
         history = [
-            one(0, 0, "txn", both, version=1),
-            one(1, 1, "get", result=1, key="a"),
-            one(1, 2, "get", result=second, key="b"),
+            completed_operation(0, 0, "txn", both, version=1),
+            completed_operation(1, 1, "get", result=1, key="a"),
+            completed_operation(1, 2, "get", result=second, key="b"),
         ]
         assert judge(history).holds is right
 
@@ -206,7 +217,7 @@ def test_a_transaction_is_atomic() -> None:
 )
 def test_a_malformed_transaction_is_refused(value: Any) -> None:
     with pytest.raises(CallError, match="txn"):
-        judge([one(0, 0, "txn", value)], object="store")
+        judge([completed_operation(0, 0, "txn", value)], object="store")
 
 
 @pytest.mark.parametrize(
@@ -215,7 +226,10 @@ def test_a_malformed_transaction_is_refused(value: Any) -> None:
 def test_a_response_that_does_not_match_its_transaction_is_refused(result: Any) -> None:
     """The response names a condition that does not exist, or a key that was not read."""
     with pytest.raises(CallError, match="answers"):
-        judge([one(0, 0, "txn", {"if": [{"key": "a", "value": 1}], "get": ["a"]}, result)], object="store")
+        judge(
+            [completed_operation(0, 0, "txn", {"if": [{"key": "a", "value": 1}], "get": ["a"]}, result)],
+            object="store",
+        )
 
 
 def test_swaps_that_never_took_effect_do_not_slow_later_steps_down(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -224,9 +238,11 @@ def test_swaps_that_never_took_effect_do_not_slow_later_steps_down(monkeypatch: 
     def steps(count: int) -> int:
         operations, ticks = [], []
         for at in range(count):
-            operations.append(one(0, 3 * at, "put", at, key="a"))
+            operations.append(completed_operation(0, 3 * at, "put", at, key="a"))
             operations.append(Operation(at + 1, "cas", [at, None], key="a", called=3 * at, outcome="info"))
-            operations.append(one(0, 3 * at + 1, "get", result=None if at % 2 else at, key="a"))
+            operations.append(
+                completed_operation(0, 3 * at + 1, "get", result=None if at % 2 else at, key="a")
+            )
         monkeypatch.setattr(Meter, "tick", lambda self: ticks.append(1))
         assert judge(operations, object="store").holds
         return len(ticks)

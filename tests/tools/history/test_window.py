@@ -18,7 +18,7 @@ from tests.tools.history.random_histories import history
 
 
 @pytest.mark.parametrize(
-    ("name", "thing", "versions"),
+    ("name", "sequential", "versions"),
     [
         ("cas-register", CasRegister(), False),
         ("kv", VersionedKeyValue(), True),
@@ -28,32 +28,32 @@ from tests.tools.history.random_histories import history
     ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_an_impossible_window_implies_an_impossible_history(
-    name: str, thing: SequentialObject, versions: bool
+    name: str, sequential: SequentialObject, versions: bool
 ) -> None:
-    met = 0
+    violations = 0
     for seed in range(400):
         operations = history(name, Random(seed), 6, versions=versions)
         bound = [op for op in operations if op.known]
         free = [op for op in operations if op.outcome.value == "info"]
         for moment in (3, 6):
-            part = window_from(thing, bound, free, moment, Budget().start_meter())
+            part = window_from(sequential, bound, free, moment, Budget().start_meter())
             if part.completed and part.impossible(part.completed, part.pending):
-                met += 1
+                violations += 1
                 assert not brute.holds(name, "linearizable", operations)
-    assert met > 5
+    assert violations > 5
 
 
 def test_repeated_values_still_give_a_short_counterexample() -> None:
     operations = [
-        Operation(place % 3, f, value, result, called=3 * place, returned=3 * place + 2)
-        for place in range(200)
+        Operation(index % 3, f, value, result, called=3 * index, returned=3 * index + 2)
+        for index in range(200)
         for f, value, result in [
-            ("write", place // 2 % 3, None) if place % 2 == 0 else ("read", None, place // 2 % 3)
+            ("write", index // 2 % 3, None) if index % 2 == 0 else ("read", None, index // 2 % 3)
         ]
     ]
     operations[151] = evolve(operations[151], result=(operations[151].result + 1) % 3)
-    found = judge(operations, object="register").violation
-    assert found is not None
-    assert found.anything_before
-    assert found.minimal
-    assert [op.called for op in found.operations] == [450, 453]
+    violation = judge(operations, object="register").violation
+    assert violation is not None
+    assert violation.anything_before
+    assert violation.minimal
+    assert [op.called for op in violation.operations] == [450, 453]

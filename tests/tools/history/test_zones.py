@@ -17,7 +17,7 @@ from tests.tools.history import brute
 from tests.tools.history.random_histories import history
 
 
-def written_once(seed: int, many: int = 6) -> list[Operation]:
+def unique_writes_history(seed: int, many: int = 6) -> list[Operation]:
     """Return a random history with unique written values, in which some responses are wrong or lost."""
     values = count(1)
 
@@ -25,61 +25,63 @@ def written_once(seed: int, many: int = 6) -> list[Operation]:
         return ("write", next(values)) if random.random() < 0.5 else ("read", None)
 
     random = Random(seed)
-    found = history("register", random, many, calls=call)
-    seen = [each.value for each in found if each.f == "write"]
+    operations = history("register", random, many, calls=call)
+    seen = [operation.value for operation in operations if operation.f == "write"]
     return [
-        evolve(each, result=random.choice([*seen, None]))
-        if each.f == "read" and each.known and random.random() < 0.3
-        else each
-        for each in found
+        evolve(operation, result=random.choice([*seen, None]))
+        if operation.f == "read" and operation.known and random.random() < 0.3
+        else operation
+        for operation in operations
     ]
 
 
-def linearized(operations: list[Operation]) -> tuple[Operation, ...] | Contradiction:
+def linearize(operations: list[Operation]) -> tuple[Operation, ...] | Contradiction:
     """Return the order or the contradiction that sorting finds."""
-    bound = [each for each in operations if each.known]
-    free = [each for each in operations if each.outcome is Outcome.UNKNOWN]
-    found = Register().linearize(bound, free, Budget().start_meter())
-    assert found is not UNDECIDED
-    return found
+    bound = [operation for operation in operations if operation.known]
+    free = [operation for operation in operations if operation.outcome is Outcome.UNKNOWN]
+    result = Register().linearize(bound, free, Budget().start_meter())
+    assert result is not UNDECIDED
+    return result
 
 
 def test_sorting_agrees_with_brute_force() -> None:
-    met = set()
+    outcomes = set()
     for seed in range(1500):
-        operations = written_once(seed)
-        found = linearized(operations)
-        assert isinstance(found, tuple) == brute.holds("register", "linearizable", operations), seed
-        met.add(isinstance(found, tuple))
-    assert met == {True, False}
+        operations = unique_writes_history(seed)
+        result = linearize(operations)
+        assert isinstance(result, tuple) == brute.holds("register", "linearizable", operations), seed
+        outcomes.add(isinstance(result, tuple))
+    assert outcomes == {True, False}
 
 
 def test_the_order_respects_real_time_and_explains_the_responses() -> None:
     for seed in range(500):
-        operations = written_once(seed)
-        found = linearized(operations)
-        if isinstance(found, Contradiction):
+        operations = unique_writes_history(seed)
+        result = linearize(operations)
+        if isinstance(result, Contradiction):
             continue
-        assert {id(each) for each in operations if each.known} <= {id(each) for each in found}
+        assert {id(op) for op in operations if op.known} <= {id(op) for op in result}
         value, latest = None, float("-inf")
-        for each in found:
-            assert each.until >= latest, "nothing comes after what was called when it had returned"
-            latest = max(latest, each.called)
-            value = each.value if each.f == "write" else value
-            assert each.f == "write" or each.result == value
+        for operation in result:
+            assert operation.until >= latest, "nothing comes after what was called when it had returned"
+            latest = max(latest, operation.called)
+            value = operation.value if operation.f == "write" else value
+            assert operation.f == "write" or operation.result == value
 
 
 def test_a_contradiction_does_not_depend_on_the_other_operations() -> None:
     tried = 0
     for seed in range(500):
-        operations = written_once(seed)
-        found = linearized(operations)
-        if isinstance(found, Contradiction):
-            mine = {id(each) for each in found.operations}
+        operations = unique_writes_history(seed)
+        result = linearize(operations)
+        if isinstance(result, Contradiction):
+            mine = {id(operation) for operation in result.operations}
             others = [
-                each if id(each) in mine else evolve(each, outcome=Outcome.UNKNOWN, result=None)
-                for each in operations
-                if each.outcome is not Outcome.FAIL
+                operation
+                if id(operation) in mine
+                else evolve(operation, outcome=Outcome.UNKNOWN, result=None)
+                for operation in operations
+                if operation.outcome is not Outcome.FAIL
             ]
             assert not brute.holds("register", "linearizable", others), seed
             tried += 1
@@ -87,34 +89,40 @@ def test_a_contradiction_does_not_depend_on_the_other_operations() -> None:
 
 
 def test_sorting_and_searching_blame_the_same_response(monkeypatch: pytest.MonkeyPatch) -> None:
-    cases = [written_once(seed) for seed in range(200)]
-    sorted_out = [judge(each, object="register") for each in cases if any(one.known for one in each)]
+    cases = [unique_writes_history(seed) for seed in range(200)]
+    sorted_out = [
+        judge(case, object="register") for case in cases if any(operation.known for operation in case)
+    ]
     monkeypatch.setattr(Cell, "linearize", lambda *_: UNDECIDED)
-    searched = [judge(each, object="register") for each in cases if any(one.known for one in each)]
-    for one, other in zip(sorted_out, searched, strict=True):
-        assert one.verdict is other.verdict
-        if one.violation is not None and other.violation is not None:
-            assert one.violation.culprit == other.violation.culprit
-            assert one.violation.minimal
+    search_results = [
+        judge(case, object="register") for case in cases if any(operation.known for operation in case)
+    ]
+    for first, other in zip(sorted_out, search_results, strict=True):
+        assert first.verdict is other.verdict
+        if first.violation is not None and other.violation is not None:
+            assert first.violation.culprit == other.violation.culprit
+            assert first.violation.minimal
 
 
 def long_register(many: int, wrong_at: int) -> list[Operation]:
     """Return overlapping operations that are correct, except for one stale read."""
-    found, value = [], None
-    for place in range(many):
-        if place % 3:
-            found.append(Operation(place % 5, "read", result=value, called=4 * place, returned=4 * place + 9))
+    operations, value = [], None
+    for index in range(many):
+        if index % 3:
+            operations.append(
+                Operation(index % 5, "read", result=value, called=4 * index, returned=4 * index + 9)
+            )
         else:
-            value = place
-            found.append(Operation(place % 5, "write", place, called=4 * place, returned=4 * place + 3))
-    stale = found[wrong_at - wrong_at % 3 + 1]
-    found[found.index(stale)] = evolve(stale, result=found[wrong_at - wrong_at % 3 - 6].value)
-    return found
+            value = index
+            operations.append(Operation(index % 5, "write", index, called=4 * index, returned=4 * index + 3))
+    stale = operations[wrong_at - wrong_at % 3 + 1]
+    operations[operations.index(stale)] = evolve(stale, result=operations[wrong_at - wrong_at % 3 - 6].value)
+    return operations
 
 
 def test_long_histories_need_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Meter, "tick", lambda _: pytest.fail("a search has begun"))
-    right = [each for each in long_register(6000, 3000) if each.called != 4 * 3001]
+    right = [operation for operation in long_register(6000, 3000) if operation.called != 4 * 3001]
     assert judge(right).holds
     wrong = judge(long_register(6000, 3000))
     assert wrong.violation is not None
@@ -126,16 +134,16 @@ def test_long_histories_need_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_an_interrupted_minimisation_blames_no_wrong_operation(monkeypatch: pytest.MonkeyPatch) -> None:
     """If time runs out while the history is shrunk, the last operation of a prefix must not become the culprit."""
     operations = long_register(300, 150)
-    for most in range(1, 60):
+    for limit in range(1, 60):
         looks = count()
-        stops = Budget(stopped=lambda most=most, looks=looks: next(looks) >= most)  # type: ignore[misc]
-        found = judge(operations, budget=stops)
-        if found.verdict is Verdict.UNKNOWN:
-            assert found.unknown == "interrupted"
+        stops = Budget(stopped=lambda maximum=limit, looks=looks: next(looks) >= maximum)  # type: ignore[misc]
+        result = judge(operations, budget=stops)
+        if result.verdict is Verdict.UNKNOWN:
+            assert result.unknown == "interrupted"
             continue
-        assert found.violation is not None
-        if found.violation.culprit is None:
-            assert found.violation.why[-1] == NOT_FOUND
-            assert found.violation.prefix is None
+        assert result.violation is not None
+        if result.violation.culprit is None:
+            assert result.violation.why[-1] == NOT_FOUND
+            assert result.violation.prefix is None
         else:
-            assert found.violation.culprit.called == 4 * 151
+            assert result.violation.culprit.called == 4 * 151

@@ -19,12 +19,12 @@ TURNS = load_file(HERE / "turns.py")
 def test_inherited_methods_are_tested_in_the_base_spec() -> None:
     """Overrides are tested in the derived spec."""
     mutants = mutants_of(TURNS.CarefulTurns)
-    found = find_other_owners(TURNS.CarefulTurns, mutants, mutants_of)
-    assert {one.method.name for one in mutants if one not in found} == {"enter", "may_enter"}
-    assert {*found.values()} == {TURNS.Turns}
-    (said,) = count_by_spec(found)
-    assert said.spec.endswith("turns.py:Turns")
-    assert said.methods == len({one.method.name for one in found})
+    owners = find_other_owners(TURNS.CarefulTurns, mutants, mutants_of)
+    assert {mutant.method.name for mutant in mutants if mutant not in owners} == {"enter", "may_enter"}
+    assert {*owners.values()} == {TURNS.Turns}
+    (group,) = count_by_spec(owners)
+    assert group.spec.endswith("turns.py:Turns")
+    assert group.methods == len({item.method.name for item in owners})
     assert find_other_owners(TURNS.Turns, mutants_of(TURNS.Turns), mutants_of) == {}
 
 
@@ -35,33 +35,33 @@ def test_a_spec_without_its_own_steps_names_the_spec_that_tests_them(tmp_path: P
         "from checker.lang import frozen\nfrom specs.consensus.consensus import Voting\n\n\n"
         "@frozen\nclass Larger(Voting):\n    max_ballot: int = 2\n"
     )
-    found = mutate(MutationRequest(str(file), at_once=1))
-    assert (found.total, found.exit_code, [one.spec for one in found.elsewhere]) == (0, 3, ["voting"])
-    assert "so nothing was tested; methods tested elsewhere: " in summary(found)
-    assert summary(found).endswith(" in voting")
+    result = mutate(MutationRequest(str(file), at_once=1))
+    assert (result.total, result.exit_code, [group.spec for group in result.elsewhere]) == (0, 3, ["voting"])
+    assert "so nothing was tested; methods tested elsewhere: " in summary(result)
+    assert summary(result).endswith(" in voting")
 
 
 def test_the_summary_says_where_inherited_methods_are_tested() -> None:
-    found = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1))
-    (said,) = found.elsewhere
-    assert isinstance(said, InheritedCoverage)
-    assert summary(found).endswith(f"; methods tested elsewhere: {said.methods} in {said.spec}")
+    result = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1))
+    (group,) = result.elsewhere
+    assert isinstance(group, InheritedCoverage)
+    assert summary(result).endswith(f"; methods tested elsewhere: {group.methods} in {group.spec}")
     every = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1, inherited=True))
     assert every.elsewhere == ()
-    assert every.total > found.total
+    assert every.total > result.total
 
 
 def test_every_mutant_in_the_library_is_tested_in_some_spec() -> None:
     """This includes mutants in abstract classes, which are not specs themselves."""
     changes_of = once_per_class(mutants_of)
     entries, _ = library()
-    correct = [one.cls for one in entries if not one.broken]
-    judged: set[Mutant] = set()
+    correct = [entry.cls for entry in entries if not entry.broken]
+    tested: set[Mutant] = set()
     left_out: set[Mutant] = set()
     for cls in correct:
         changes = changes_of(cls)
         elsewhere = find_other_owners(cls, changes, changes_of)
-        judged |= {*changes} - elsewhere.keys()
+        tested |= {*changes} - elsewhere.keys()
         left_out |= elsewhere.keys()
-    assert judged
-    assert left_out <= judged
+    assert tested
+    assert left_out <= tested

@@ -61,24 +61,24 @@ NEEDED = ["two-phase-commit", "paxos"]
 """The specs of which each part of each property matters."""
 
 
-def assert_explained(found: Mutation) -> None:
+def assert_explained(mutation: Mutation) -> None:
     """Assert that every mutant was tried, that none survives, and that the baseline has no stale entry."""
-    assert [one for one in found.tried if one.survives] == []
-    assert found.stale == ()
-    assert found.exit_code == 0
+    assert [mutant for mutant in mutation.tried if mutant.survives] == []
+    assert mutation.stale == ()
+    assert mutation.exit_code == 0
 
 
 def test_every_correct_spec_is_covered() -> None:
     """A new protocol must come with explanations for its survivors."""
     entries, broken = library()
     assert broken == []
-    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *AUXILIARY}
+    assert {entry.id for entry in entries if not entry.broken} == {*DONE, *ELSEWHERE, *AUXILIARY}
 
 
 def test_the_baseline_has_reasons_only_for_tested_specs() -> None:
     """No test would check the reasons for any other spec."""
     accepted = tomllib.loads(LIBRARY_BASELINE.read_text(encoding="utf-8"))["accepted"]
-    assert {one["spec"] for one in accepted} <= {*DONE}
+    assert {entry["spec"] for entry in accepted} <= {*DONE}
 
 
 def test_the_constants_in_the_baseline_are_valid() -> None:
@@ -96,9 +96,9 @@ def test_every_mutant_is_killed_or_explained(spec: str) -> None:
 @pytest.mark.parametrize("spec", ELSEWHERE)
 def test_specs_with_only_inherited_steps_have_no_mutants(spec: str) -> None:
     """Once such a spec gets a step of its own, its survivors must be explained."""
-    found = mutate(MutationRequest(spec))
-    assert (found.total, found.stale) == (0, ())
-    assert {one.spec for one in found.elsewhere} <= {*DONE}
+    result = mutate(MutationRequest(spec))
+    assert (result.total, result.stale) == (0, ())
+    assert {group.spec for group in result.elsewhere} <= {*DONE}
 
 
 @pytest.mark.parametrize("spec", NEEDED)

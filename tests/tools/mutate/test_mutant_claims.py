@@ -29,7 +29,7 @@ def test_graphs_are_as_claimed(spec: str) -> None:
     original = Original(LIBRARY_BASELINE, spec)
     entries = [entry for entry in read_baseline(LIBRARY_BASELINE, spec) if entry.claim]
     assert [
-        f"{entry}: {found}" for entry in entries if (found := original.relate(entry)) != entry.claim
+        f"{entry}: {relation}" for entry in entries if (relation := original.relate(entry)) != entry.claim
     ] == []
 
 

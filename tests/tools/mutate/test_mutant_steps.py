@@ -19,7 +19,7 @@ TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
 
 
 @pytest.mark.parametrize(
-    ("cls", "text", "instead", "said"),
+    ("cls", "text", "instead", "message"),
     [
         (Consensus, "s.chosen != frozenset()", "False", "only the mutant does this after 1 step: choose(v2)"),
         (TURNS.CarefulTurns, "len(room.inside) > 2", "False", SAME),
@@ -33,10 +33,14 @@ TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
         (GrowOnlyCounter, "not self.may_update(s, r)", "False", SAME),
     ],
 )
-def test_the_nearest_distinguishing_step_is_described(cls: type, text: str, instead: str, said: str) -> None:
+def test_the_nearest_distinguishing_step_is_described(
+    cls: type, text: str, instead: str, message: str
+) -> None:
     """A step that the mutant adds is preferred, because a property can forbid it."""
-    *_, mutant = [one for one in mutants_of(cls) if (one.text, one.instead) == (text, instead)]
-    assert describe_difference(cls(), mutated(cls, [mutant])()) == said
+    *_, mutant = [
+        candidate for candidate in mutants_of(cls) if (candidate.text, candidate.instead) == (text, instead)
+    ]
+    assert describe_difference(cls(), mutated(cls, [mutant])()) == message
 
 
 @frozen
@@ -96,6 +100,8 @@ def test_an_added_initial_state_is_described_by_the_field_that_is_new() -> None:
 
 def test_an_interrupted_search_describes_no_difference() -> None:
     """It has not shown that all steps are the same."""
-    mutant, *_ = [one for one in mutants_of(TURNS.CarefulTurns) if one.text == "len(room.inside) > 2"]
+    mutant, *_ = [
+        candidate for candidate in mutants_of(TURNS.CarefulTurns) if candidate.text == "len(room.inside) > 2"
+    ]
     cls = TURNS.CarefulTurns
     assert describe_difference(cls(), mutated(cls, [mutant])(), lambda: True) == ""

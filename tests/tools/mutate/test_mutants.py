@@ -27,21 +27,23 @@ TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
 
 def the(cls: type, method: str, text: str, instead: str) -> Mutant:
     """Return the only mutant of a method that replaces `text` with `instead`."""
-    (found,) = [
-        one for one in mutants_of(cls) if (one.method.name, one.text, one.instead) == (method, text, instead)
+    (mutant,) = [
+        candidate
+        for candidate in mutants_of(cls)
+        if (candidate.method.name, candidate.text, candidate.instead) == (method, text, instead)
     ]
-    return found
+    return mutant
 
 
-def violated(cls: type, *mutants: Mutant, **constants: object) -> set[str]:
+def violated_names(cls: type, *mutants: Mutant, **constants: object) -> set[str]:
     """Return the properties that fail when these mutants are applied together."""
-    found = check(mutated(cls, mutants)(**constants), deadlock=False, temporal=False)
-    return {one.name for one in found.violated}
+    result = check(mutated(cls, mutants)(**constants), deadlock=False, temporal=False)
+    return {prop.name for prop in result.violated}
 
 
 def test_only_the_code_of_steps_is_mutated() -> None:
     """Properties and their history variables are not mutated."""
-    names = {one.method.name for one in mutants_of(Raft)}
+    names = {mutant.method.name for mutant in mutants_of(Raft)}
     assert {"on_request_vote", "may_commit", "merge"} <= names
     assert not names & {"remember", "leader_completeness", "could_win", "holds"}
 
@@ -52,27 +54,29 @@ def test_a_property_calls_the_original_of_a_mutated_helper(cls: type) -> None:
 
     In the second class, an override hides the mutated method and calls it with `super()`.
     """
-    assert violated(cls, the(cls, "is_free", "len(room.inside) == 0", "True")) == {"never_two"}
+    assert violated_names(cls, the(cls, "is_free", "len(room.inside) == 0", "True")) == {"never_two"}
 
 
 def test_a_parameter_domain_is_mutated_only_for_the_action() -> None:
     """A worker that is inside may enter again, but the property still sees the original `outside`."""
     domain = the(TURNS.Turns, "outside", "one not in room.inside", "True")
     free = the(TURNS.Turns, "enter", "not self.is_free(room)", "False")
-    assert violated(TURNS.Turns, domain) == set()
-    assert violated(TURNS.Turns, domain, free) == {"never_two"}
-    found = check(mutated(TURNS.Turns, [domain, free])(workers=1), deadlock=False)
-    assert found.holds
+    assert violated_names(TURNS.Turns, domain) == set()
+    assert violated_names(TURNS.Turns, domain, free) == {"never_two"}
+    result = check(mutated(TURNS.Turns, [domain, free])(workers=1), deadlock=False)
+    assert result.holds
     usual = check(TURNS.Turns(workers=1), deadlock=False)
-    assert found.states is not None
+    assert result.states is not None
     assert usual.states is not None
-    assert found.states.generated > usual.states.generated
+    assert result.states.generated > usual.states.generated
 
 
 def test_several_changes_in_one_method_are_made_together() -> None:
     """This works even if one change is nested in the other."""
     both = [
-        one for one in mutants_of(Paxos) if one.text == "m.mbal >= other.mbal" and one.operator == OFF_BY_ONE
+        mutant
+        for mutant in mutants_of(Paxos)
+        if mutant.text == "m.mbal >= other.mbal" and mutant.operator == OFF_BY_ONE
     ]
     whole = the(Paxos, "last_votes", "all(m.mbal >= other.mbal for other in voted)", "True")
     assert len(both) == 1
@@ -81,7 +85,11 @@ def test_several_changes_in_one_method_are_made_together() -> None:
 
 def test_a_field_that_is_not_persisted_is_lost_in_a_crash() -> None:
     """The other fields are kept."""
-    (vote,) = [one for one in mutants_of(Raft, operators=[NOT_PERSISTED]) if one.text.startswith("voted_for")]
+    (vote,) = [
+        mutant
+        for mutant in mutants_of(Raft, operators=[NOT_PERSISTED])
+        if mutant.text.startswith("voted_for")
+    ]
     model, node = mutated(Raft, [vote])(), Node(1)
     after = model.recover(node, evolve(model.boot(node), voted_for=node, current_term=1))
     assert (after.voted_for, after.current_term) == (None, 1)
@@ -90,8 +98,8 @@ def test_a_field_that_is_not_persisted_is_lost_in_a_crash() -> None:
 @pytest.mark.parametrize("cls", [GrowOnlyCounter, ThreePhaseCommit])
 def test_every_mutant_is_a_model(cls: type) -> None:
     """This includes methods of a generic base, and methods that provide the domain of a parameter."""
-    for one in mutants_of(cls):
-        declare(mutated(cls, [one])())
+    for mutant in mutants_of(cls):
+        declare(mutated(cls, [mutant])())
 
 
 def test_a_copied_method_has_the_types_that_a_layer_has_widened() -> None:

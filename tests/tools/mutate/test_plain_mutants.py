@@ -47,7 +47,7 @@ def test_all_mutants_of_the_model_are_joined() -> None:
 def test_joined_mutants_share_a_compilation_and_keep_their_fates(monkeypatch: pytest.MonkeyPatch) -> None:
     reference = check_reference(TICKETS, {}, None, LIMITS)[0]
     numbers = numbers_of("s.queue.join(s.issued)", "s.served < s.issued", "s.served += 1")
-    alone = [check_mutant(TICKETS, MUTANTS[number], reference, None, LIMITS) for number in numbers]
+    separate = [check_mutant(TICKETS, MUTANTS[number], reference, None, LIMITS) for number in numbers]
     schema = build_schema(TICKETS, {number: MUTANTS[number] for number in numbers})
     compilations, probes = (
         spy(monkeypatch, compiled_model, "native_model"),
@@ -55,20 +55,20 @@ def test_joined_mutants_share_a_compilation_and_keep_their_fates(monkeypatch: py
     )
     native = evolve(reference, is_native=True)
     joined = [check_mutant(TICKETS, MUTANTS[n], native, None, LIMITS, among=(schema, n)) for n in numbers]
-    assert joined == alone
+    assert joined == separate
     assert len({result.by for result in joined}) > 2
     assert (compilations.call_count, probes.call_count) == (1, 0)
 
 
 def test_a_mutant_may_outgrow_the_guesses_of_the_original() -> None:
     reference = check_reference(TICKETS, {}, None, LIMITS)[0]
-    (mutant,) = [each for each in MUTANTS.values() if each.instead == "s.issued <= 3"]
+    (mutant,) = [candidate for candidate in MUTANTS.values() if candidate.instead == "s.issued <= 3"]
     assert check_mutant(TICKETS, mutant, reference, None, LIMITS).fate == "other states"
 
 
 def test_an_obstacle_to_the_native_engine_kills_no_mutant(monkeypatch: pytest.MonkeyPatch) -> None:
     reference = evolve(check_reference(TICKETS, {}, None, LIMITS)[0], is_native=True)
-    (number,) = [number for number, each in MUTANTS.items() if each.instead == "s.issued <= 3"]
+    (number,) = [number for number, mutant in MUTANTS.items() if mutant.instead == "s.issued <= 3"]
     monkeypatch.setattr(
         native_search, "compiled", Mock(side_effect=SpecError("native/too-large", "too large"))
     )

@@ -11,15 +11,15 @@ from checker.report.mutation import render_json
 from checker.tools.mutate.mutation_run import MutationRequest
 from checker.tools.mutate.vacuity import check_vacuity
 from tests.tools.diff.test_diff import TICKETS
-from tests.tools.diff.text_versions import edited
+from tests.tools.diff.text_versions import apply_edits
 
 
 def test_a_part_that_prevents_an_exception_is_needed(tmp_path: Path) -> None:
     """The other parts are still decided."""
     condition = "s.given == 0 or s.served // s.given <= 1 or s.served > 9"
-    (tmp_path / "spec.py").write_text(edited(TICKETS, ("s.served <= s.given", condition)))
+    (tmp_path / "spec.py").write_text(apply_edits(TICKETS, ("s.served <= s.given", condition)))
     result = check_vacuity(MutationRequest(str(tmp_path / "spec.py")))
-    assert [one.fate for one in result.tried] == ["noticed", "noticed", "same states"]
+    assert [mutant.fate for mutant in result.tried] == ["noticed", "noticed", "same states"]
 
 
 OVERRIDE = """

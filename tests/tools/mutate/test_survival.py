@@ -22,41 +22,43 @@ from checker.tools.mutate.survival import MutationLimits, check_mutant, check_re
 TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
 
 
-def fate_of(cls: type, text: str, instead: str, times: int = 3) -> MutantResult:
+def mutant_outcome(cls: type, text: str, instead: str, times: int = 3) -> MutantResult:
     """Return the outcome of the mutant that replaces `text` with `instead`."""
-    (mutant,) = [one for one in mutants_of(cls) if (one.text, one.instead) == (text, instead)]
+    (mutant,) = [
+        candidate for candidate in mutants_of(cls) if (candidate.text, candidate.instead) == (text, instead)
+    ]
     original, _ = check_reference(cls, {}, None, MutationLimits())
     return check_mutant(cls, mutant, original, None, MutationLimits(times=times))
 
 
 def test_a_mutant_is_killed_by_a_property() -> None:
-    assert fate_of(TURNS.Turns, "not self.is_free(room)", "False").by == ("never_two",)
-    assert fate_of(TURNS.PoliteTurns, "len(room.inside) == 0", "True").by == ("never_two",)
+    assert mutant_outcome(TURNS.Turns, "not self.is_free(room)", "False").by == ("never_two",)
+    assert mutant_outcome(TURNS.PoliteTurns, "len(room.inside) == 0", "True").by == ("never_two",)
 
 
 def test_a_step_that_exceeds_a_type_kills_the_mutant() -> None:
     """The search does not continue from such a state, so the exceeded bound itself must count as a kill."""
-    found = fate_of(TURNS.CarefulTurns, "room.entered < 3", "True")
-    assert (found.fate, found.by) == ("noticed", ("the type of entered: 0..3",))
+    result = mutant_outcome(TURNS.CarefulTurns, "room.entered < 3", "True")
+    assert (result.fate, result.by) == ("noticed", ("the type of entered: 0..3",))
 
 
 def test_an_equivalent_mutant_is_the_same_program() -> None:
     """With fewer than five workers, the condition is never evaluated."""
-    found = fate_of(TURNS.CarefulTurns, "who in self.outside(room)", "False")
-    assert found.fate == "same program"
+    result = mutant_outcome(TURNS.CarefulTurns, "who in self.outside(room)", "False")
+    assert result.fate == "same program"
 
 
 def test_removing_a_redundant_condition_gives_the_same_states() -> None:
-    assert fate_of(TURNS.CarefulTurns, "len(room.inside) > 2", "False").fate == "same states"
+    assert mutant_outcome(TURNS.CarefulTurns, "len(room.inside) > 2", "False").fate == "same states"
 
 
 def test_a_timeout_leaves_a_mutant_undecided() -> None:
     """It does not count as a survivor."""
     (first, *_) = mutants_of(TURNS.Turns)
     original, _ = check_reference(TURNS.Turns, {}, None, MutationLimits())
-    found = check_mutant(TURNS.Turns, first, original, None, MutationLimits(deadline=1.0))
-    assert found.fate == "undecided"
-    assert Mutation("turns", "steps", (), (found,), 1).exit_code == 3
+    result = check_mutant(TURNS.Turns, first, original, None, MutationLimits(deadline=1.0))
+    assert result.fate == "undecided"
+    assert Mutation("turns", "steps", (), (result,), 1).exit_code == 3
 
 
 SURVIVOR = MutantResult("Turns.enter", REMOVE_CONDITION, "a > b", "False", "turns.py", 3, "same states")
@@ -71,10 +73,10 @@ def test_a_baseline_explains_survivors(tmp_path: Path) -> None:
     file = tmp_path / "mutants.toml"
     file.write_text(ENTRY)
     assert read_baseline(file, "another") == []
-    found = with_reasons([SURVIVOR, NOTICED], read_baseline(file, "turns"))
-    assert [one.accepted for one in found] == ["b is never reached.", None]
-    assert [one.survives for one in found] == [False, False]
-    assert Mutation("turns", "steps", (), tuple(found), 2).exit_code == 0
+    results = with_reasons([SURVIVOR, NOTICED], read_baseline(file, "turns"))
+    assert [mutant.accepted for mutant in results] == ["b is never reached.", None]
+    assert [mutant.survives for mutant in results] == [False, False]
+    assert Mutation("turns", "steps", (), tuple(results), 2).exit_code == 0
     assert Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 2).exit_code == 3
 
 
@@ -83,16 +85,16 @@ def test_a_stale_baseline_entry_is_reported(tmp_path: Path) -> None:
     file = tmp_path / "mutants.toml"
     file.write_text(ENTRY + 'instead = "a >= b"\n' + ENTRY.replace("a > b", "a > c"))
     accepted = read_baseline(file, "turns")
-    found = with_reasons([SURVIVOR, NOTICED], accepted)
-    assert found[0].survives
-    assert find_stale(found, accepted) == [
+    results = with_reasons([SURVIVOR, NOTICED], accepted)
+    assert results[0].survives
+    assert find_stale(results, accepted) == [
         "Turns.enter: `a > b` → `a >= b`: it is noticed by never_two",
         "Turns.enter: `a > c`: there is no such mutant",
     ]
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "message"),
     [
         ("accepted = 3", "must contain only"),
         ("constants = 3", "must contain only"),
@@ -102,11 +104,11 @@ def test_a_stale_baseline_entry_is_reported(tmp_path: Path) -> None:
         ("[[accepted", "is not a baseline"),
     ],
 )
-def test_a_malformed_baseline_is_refused(tmp_path: Path, text: str, said: str) -> None:
+def test_a_malformed_baseline_is_refused(tmp_path: Path, text: str, message: str) -> None:
     """An entry without a reason is malformed too."""
     file = tmp_path / "mutants.toml"
     file.write_text(text)
-    with pytest.raises(CallError, match=said):
+    with pytest.raises(CallError, match=message):
         read_baseline(file, "turns")
 
 
@@ -147,7 +149,9 @@ def test_lines_that_have_changed_since_a_revision(tmp_path: Path) -> None:
 
 def test_mutants_have_a_source_location() -> None:
     """It is needed to select the mutants on changed lines."""
-    (mutant,) = [one for one in mutants_of(TURNS.Turns) if one.text == "who not in room.inside"]
+    (mutant,) = [
+        candidate for candidate in mutants_of(TURNS.Turns) if candidate.text == "who not in room.inside"
+    ]
     assert isinstance(mutant, Mutant)
     assert mutant.at is not None
     line = Path(mutant.at.file).read_text().splitlines()[mutant.at.line - 1]
@@ -170,5 +174,7 @@ def test_only_changed_lines_are_mutated(tmp_path: Path) -> None:
     assert (unchanged.total, unchanged.exit_code) == (0, 0)
     assert "nothing that can be mutated has changed" in summary(unchanged)
     file.write_text(file.read_text().replace("            == 0\n", "            == 1 - 1\n", 1))
-    found = mutate(request)
-    assert [(one.text, one.by) for one in found.tried] == [("len(room.inside) == 1 - 1", ("never_two",))]
+    result = mutate(request)
+    assert [(mutant.text, mutant.by) for mutant in result.tried] == [
+        ("len(room.inside) == 1 - 1", ("never_two",))
+    ]

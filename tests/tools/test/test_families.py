@@ -76,8 +76,8 @@ def test_participants_that_decide_differently_are_named() -> None:
     ]
 
 
-def view(role="follower", term=1, log=(), commit=0, **more):
-    return freeze({"role": role, "term": term, "log": log, "commit": commit, **more})
+def view(role="follower", term=1, log=(), commit=0, **kwargs):
+    return freeze({"role": role, "term": term, "log": log, "commit": commit, **kwargs})
 
 
 def list_violations(booted, *steps):
@@ -97,10 +97,10 @@ X, Y = [1, "x"], [2, "y"]
 @pytest.mark.parametrize("first", [0, 1])
 def test_a_smaller_configuration_commits_alone(first):
     booted = [view(voters=[first, first + 1, first + 2])] * 3
-    alone = (0, view("leader", 1, [X], 1, voters=[first]))
-    assert list_violations(booted, alone) == ()
-    assert list_violations([view()] * 3, alone) == ("committed_entries_are_safe",)
-    assert list_violations(booted, alone, (1, view("leader", 2, voters=[first + 1]))) == (
+    single_voter = (0, view("leader", 1, [X], 1, voters=[first]))
+    assert list_violations(booted, single_voter) == ()
+    assert list_violations([view()] * 3, single_voter) == ("committed_entries_are_safe",)
+    assert list_violations(booted, single_voter, (1, view("leader", 2, voters=[first + 1]))) == (
         "leader_completeness",
     )
 
@@ -147,11 +147,11 @@ def test_an_entry_that_is_compacted_as_it_commits_is_remembered():
 
 
 @pytest.mark.parametrize(
-    "more", [{"voters": [0, 3]}, {"learners": "n2"}, {"compacted": 3}, {"compacted": [1, -1]}]
+    "extra", [{"voters": [0, 3]}, {"learners": "n2"}, {"compacted": 3}, {"compacted": [1, -1]}]
 )
-def test_a_malformed_configuration_or_snapshot_is_an_error(more):
-    with pytest.raises(CallError, match=next(iter(more))):
-        RaftViews(NAMES, [view(voters=[0, 1, 2])] * 3).parse(view(**more))
+def test_a_malformed_configuration_or_snapshot_is_an_error(extra):
+    with pytest.raises(CallError, match=next(iter(extra))):
+        RaftViews(NAMES, [view(voters=[0, 1, 2])] * 3).parse(view(**extra))
 
 
 def test_an_older_adapter_may_use_the_key_voters_for_something_else():

@@ -37,7 +37,8 @@ def list_crashes(outputs):
                 versions[output.file].append(output.content)
             elif isinstance(output, Sync):
                 versions = {
-                    f: each[-1:] if output.file in (None, f) else each for f, each in versions.items()
+                    f: version[-1:] if output.file in (None, f) else version
+                    for f, version in versions.items()
                 }
         crashes |= dict.fromkeys(product(*versions.values()), outputs[:end].count(Reply(1)))
     return crashes

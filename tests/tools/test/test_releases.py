@@ -80,8 +80,8 @@ class Release:
     def run(self, *options: str | Path, expected: tuple[int, ...]) -> None:
         command = [sys.executable, "-m", "checker", "test", *self.adapter, *options]
         env = {**os.environ, "PYTHONPATH": str(self.folder)}
-        done = subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True)
-        assert done.returncode in expected, done.stdout + done.stderr
+        result = subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True)
+        assert result.returncode in expected, result.stdout + result.stderr
 
 
 def install(parent: Path, name: str, version: str) -> Release:

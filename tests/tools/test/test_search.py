@@ -295,7 +295,7 @@ def test_a_failure_has_every_report(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("adapter", "why"),
+    ("adapter", "reason"),
     [
         (
             toys.ForgetsVote,
@@ -305,9 +305,9 @@ def test_a_failure_has_every_report(tmp_path: Path) -> None:
         (toys.ForgetsDecision, r"n\d before: vote=\w+ decision=abort\nn\d after: vote=\w+ decision=null\n"),
     ],
 )
-def test_a_property_of_a_family_is_explained_by_the_views(adapter: type[Adapter], why: str) -> None:
+def test_a_property_of_a_family_is_explained_by_the_views(adapter: type[Adapter], reason: str) -> None:
     (violated,) = check_implementation(adapter, effort=0.1).violated
-    assert re.match(why, "\n".join(violated.why))
+    assert re.match(reason, "\n".join(violated.why))
     assert "site" not in violated.doc
 
 
@@ -337,9 +337,9 @@ def test_a_failed_assertion_shows_the_counterexample_once(tmp_path: Path) -> Non
         "from quorate import check_implementation\n"
         f"def test_toy(): assert check_implementation({TOYS + ':ReadsLocally'!r})\n"
     )
-    done = subprocess.run([sys.executable, "-m", "pytest"], cwd=tmp_path, capture_output=True, text=True)
-    assert "FAIL: linearizable is violated" in done.stdout
-    assert done.stdout.count("request 1: write") == 1
+    result = subprocess.run([sys.executable, "-m", "pytest"], cwd=tmp_path, capture_output=True, text=True)
+    assert "FAIL: linearizable is violated" in result.stdout
+    assert result.stdout.count("request 1: write") == 1
 
 
 def test_the_explorer_steps_through_real_nodes() -> None:

@@ -102,7 +102,7 @@ def test_each_broken_variant_of_raft_is_found(variant):
     system = build_system(Table(InProcess(adapter, None, {})), skipped=[ANSWERED] * (base is ServesReads))
     is_late = variant in (reads.RaftReadsLateConfirmations, reads.RaftReadsVerifiedBefore)
     plan = build_plan(system, restarts=True, effort=1)
-    stage = next(each for each in plan if each.name == ("stale read" if is_late else "simulation"))
+    stage = next(step for step in plan if step.name == ("stale read" if is_late else "simulation"))
     assert Runner(system, Meter(Budget())).search(stage, prepare_start(system, stage))[1] is not None
 
 
@@ -235,14 +235,14 @@ class Small:
 
 
 @pytest.mark.parametrize("version", [1, 2])
-@pytest.mark.parametrize(("most", "exit_code"), [(9, 0), (10, 1)])
-def test_a_program_needs_no_fingerprint(version, most, exit_code):
+@pytest.mark.parametrize(("limit", "exit_code"), [(9, 0), (10, 1)])
+def test_a_program_needs_no_fingerprint(version, limit, exit_code):
     greeting = json.dumps({"protocol": version, "name": "counts", "network": "fifo", "restarts": False})
     script = f"""
 import json, sys
 print({greeting!r}, flush=True)
 for line in sys.stdin:
-    count = 0 if "boot" in line else min(count + 1, {most})
+    count = 0 if "boot" in line else min(count + 1, {limit})
     if "quiet" not in line:
         print(json.dumps(dict(view=count, timers=["heartbeat"])), flush=True)
 """

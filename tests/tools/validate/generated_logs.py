@@ -81,38 +81,40 @@ def _part_of_pairs(pairs: list[Any], random: Random) -> Any:
 
 def write(folder: Path, logs: Sequence[Sequence[Written]]) -> list[Path]:
     """Write the logs to files and return their paths."""
-    files = [folder / f"{place}.jsonl" for place in range(len(logs))]
+    files = [folder / f"{index}.jsonl" for index in range(len(logs))]
     for file, lines in zip(files, logs, strict=True):
         file.write_text("".join(json.dumps(line) + "\n" for line in lines))
     return files
 
 
-def judged(
+def validate_logs(
     model: Model[Any], folder: Path, logs: Sequence[Sequence[Written]], skip: int | None = None
 ) -> Validation:
     """Validate the logs with the model's constants."""
-    given = tuple(f"{name}={value}" for name, value in constants_of(model).items() if isinstance(value, int))
+    constants = tuple(
+        f"{name}={value}" for name, value in constants_of(model).items() if isinstance(value, int)
+    )
     read = tuple(read_log(str(file)) for file in write(folder, logs))
-    return validate(ValidationRequest(type(model), read, given, skip, Meter(Budget())))
+    return validate(ValidationRequest(type(model), read, constants, skip, Meter(Budget())))
 
 
 # -- the naive search --
 
 
-def says(said: Any, whole: Any) -> bool:
+def matches(logged: Any, whole: Any) -> bool:
     """True if a partial logged value matches a complete one. Both are JSON."""
-    if isinstance(said, dict) and "#has" in said:
-        return all(member in whole["#set"] for member in said["#has"])
-    if isinstance(said, dict) and isinstance(whole, dict) and "#map" in whole:
-        pairs = said.get("#map", list(said.items()))
-        return all(any(key == k and says(value, v) for k, v in whole["#map"]) for key, value in pairs)
-    if isinstance(said, dict) and isinstance(whole, dict):
-        return all(name in whole and says(value, whole[name]) for name, value in said.items())
-    if isinstance(said, list) and isinstance(whole, dict):
-        return sorted(map(json.dumps, said)) == sorted(map(json.dumps, whole["#set"]))
-    if isinstance(said, list) and isinstance(whole, list):
-        return len(said) == len(whole) and all(map(says, said, whole))
-    return bool(said == whole)
+    if isinstance(logged, dict) and "#has" in logged:
+        return all(member in whole["#set"] for member in logged["#has"])
+    if isinstance(logged, dict) and isinstance(whole, dict) and "#map" in whole:
+        pairs = logged.get("#map", list(logged.items()))
+        return all(any(key == k and matches(value, v) for k, v in whole["#map"]) for key, value in pairs)
+    if isinstance(logged, dict) and isinstance(whole, dict):
+        return all(name in whole and matches(value, whole[name]) for name, value in logged.items())
+    if isinstance(logged, list) and isinstance(whole, dict):
+        return sorted(map(json.dumps, logged)) == sorted(map(json.dumps, whole["#set"]))
+    if isinstance(logged, list) and isinstance(whole, list):
+        return len(logged) == len(whole) and all(map(matches, logged, whole))
+    return bool(logged == whole)
 
 
 class Plodder:
@@ -130,13 +132,13 @@ class Plodder:
 
     def _steps(self, state: Any) -> list[tuple[Written, Any]]:
         """The steps out of a state, each as a line that leaves nothing out, with the next state."""
-        found = []
+        steps = []
         for index, arguments, after in self.system.successors(state):
             action = self.declaration.actions[index]
-            given = {p.name: encode(a, p.type) for p, a in zip(action.parameters, arguments, strict=True)}
-            whole = {"action": action.name, "arguments": given, "state": self._written(after)}
-            found.append((whole, after))
-        return found
+            encoded = {p.name: encode(a, p.type) for p, a in zip(action.parameters, arguments, strict=True)}
+            whole = {"action": action.name, "arguments": encoded, "state": self._written(after)}
+            steps.append((whole, after))
+        return steps
 
     def _written(self, state: Any) -> Any:
         return encode(state, self.declaration.state)
@@ -144,13 +146,14 @@ class Plodder:
     def _from(self, state: Any, left: list[Sequence[Written]], unlogged: int) -> bool:
         if not any(left):
             return True
-        for place, log in enumerate(left):
+        for index, log in enumerate(left):
             if log:
-                rest = [*left[:place], log[1:], *left[place + 1 :]]
+                rest = [*left[:index], log[1:], *left[index + 1 :]]
                 if self._still(log[0], state) and self._from(state, rest, 0):
                     return True
                 if any(
-                    says(log[0], whole) and self._from(after, rest, 0) for whole, after in self.steps(state)
+                    matches(log[0], whole) and self._from(after, rest, 0)
+                    for whole, after in self.steps(state)
                 ):
                     return True
         return unlogged < self.skip and any(
@@ -160,4 +163,4 @@ class Plodder:
     def _still(self, line: Written, state: Any) -> bool:
         """Whether a line may have been written without a step."""
         step = "action" in line or line.get("arguments")
-        return not step and says(line.get("state", {}), self._written(state))
+        return not step and matches(line.get("state", {}), self._written(state))

@@ -11,7 +11,7 @@ import pytest
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 from specs.transactions.two_phase_commit_sites import TwoPhaseCommitSites
-from tests.tools.validate.generated_logs import Plodder, Written, behaviour, judged, less
+from tests.tools.validate.generated_logs import Plodder, Written, behaviour, less, validate_logs
 
 MODELS = [TwoPhaseCommit(rms=4), TwoPhaseCommitSites(), Paxos()]
 
@@ -26,8 +26,8 @@ def test_a_partial_log_of_a_random_behaviour_is_explained(model: Any, tmp_path: 
         if seed % 2:
             chosen = [random.random() < 0.5 for _ in lines]
             logs = [[line for line, c in zip(lines, chosen, strict=True) if c is of] for of in (True, False)]
-        found = judged(model, tmp_path, logs)
-        assert (found.verdict, found.explained) == ("explained", len(lines)), seed
+        result = validate_logs(model, tmp_path, logs)
+        assert (result.verdict, result.explained) == ("explained", len(lines)), seed
 
 
 def test_missing_lines_are_filled_in_if_skipping_is_allowed(tmp_path: Path) -> None:
@@ -35,21 +35,21 @@ def test_missing_lines_are_filled_in_if_skipping_is_allowed(tmp_path: Path) -> N
     for seed in range(8):
         random = Random(seed)
         lines = [less(line, random, named=False) for line in behaviour(TwoPhaseCommit(rms=2), 9, seed)][::2]
-        assert judged(TwoPhaseCommit(rms=2), tmp_path, [lines], skip=1).verdict == "explained", seed
+        assert validate_logs(TwoPhaseCommit(rms=2), tmp_path, [lines], skip=1).verdict == "explained", seed
 
 
-def altered(lines: list[Written], other: list[Written], random: Random) -> list[Written]:
+def alter_log(lines: list[Written], other: list[Written], random: Random) -> list[Written]:
     """Return a log with one line dropped, swapped with the next, replaced, or given another state."""
-    lines, place = [*lines], random.randrange(len(lines) - 1)
+    lines, index = [*lines], random.randrange(len(lines) - 1)
     match random.randrange(4):
         case 0:
-            del lines[place]
+            del lines[index]
         case 1:
-            lines[place], lines[place + 1] = lines[place + 1], lines[place]
+            lines[index], lines[index + 1] = lines[index + 1], lines[index]
         case 2:
-            lines[place] = random.choice(other)
+            lines[index] = random.choice(other)
         case _:
-            lines[place] = {**lines[place], "state": random.choice(other)["state"]}
+            lines[index] = {**lines[index], "state": random.choice(other)["state"]}
     return lines
 
 
@@ -64,10 +64,10 @@ def test_altered_logs_agree_with_brute_force(tmp_path: Path) -> None:
             [less(line, random, named=not skip) for line in behaviour(model, size, s)]
             for s in (seed, seed + 1)
         )
-        changed = altered(lines, other, random)
+        changed = alter_log(lines, other, random)
         logs = [changed[::2], changed[1::2]] if seed % 4 == 1 else [changed]
-        found = judged(model, tmp_path, logs, skip=int(skip))
+        result = validate_logs(model, tmp_path, logs, skip=int(skip))
         expected = plodders[skip].explains(logs)
-        assert (found.verdict != "not explained") is expected, (seed, logs)
+        assert (result.verdict != "not explained") is expected, (seed, logs)
         answers.append(expected)
     assert min(answers.count(True), answers.count(False)) > 12

@@ -27,7 +27,7 @@ def events(name: str) -> list[Event]:
     return [json.loads(line)["event"] for line in text.splitlines()]
 
 
-def validated(*logs: list[Event]) -> Validation:
+def validate_events(*logs: list[Event]) -> Validation:
     """Validate logs with these events through the etcd mapping."""
     texts = ["\n".join(map(json.dumps, log)) for log in logs]
     return validate_mapped(
@@ -40,9 +40,9 @@ def validated(*logs: list[Event]) -> Validation:
 @pytest.mark.parametrize("name", ["example", "elections"])
 def test_a_trace_of_the_library_is_explained(name: str) -> None:
     trace = events(name)
-    found = validated(trace)
-    assert (found.verdict, found.lines, found.explained) == ("explained", len(trace), len(trace))
-    assert found.steps
+    result = validate_events(trace)
+    assert (result.verdict, result.lines, result.explained) == ("explained", len(trace), len(trace))
+    assert result.steps
 
 
 def test_each_node_may_have_a_file_of_its_own() -> None:
@@ -50,7 +50,7 @@ def test_each_node_may_have_a_file_of_its_own() -> None:
     trace = events("elections")
     nodes = dict.fromkeys(event["nid"] for event in trace)
     assert (
-        validated(*[[event for event in trace if event["nid"] == node] for node in nodes]).verdict
+        validate_events(*[[event for event in trace if event["nid"] == node] for node in nodes]).verdict
         == "explained"
     )
 
@@ -93,14 +93,14 @@ ALTERED = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("what", ALTERED)
-def test_an_altered_event_is_refused_at_its_line(what: str) -> None:
-    name, line, change, guard = ALTERED[what]
+@pytest.mark.parametrize("description", ALTERED)
+def test_an_altered_event_is_refused_at_its_line(description: str) -> None:
+    name, line, change, guard = ALTERED[description]
     trace = events(name)[: line + 300]
     change(trace[line - 1])
-    found = validated(trace)
-    assert found.verdict == "not explained"
-    (refusal,) = found.refusals
+    result = validate_events(trace)
+    assert result.verdict == "not explained"
+    (refusal,) = result.refusals
     assert refusal.line == line
     assert guard in " ".join((refusal.what, *refusal.why))
 
@@ -109,7 +109,7 @@ def test_a_leader_needs_a_majority() -> None:
     """The node claims leadership with two of five votes."""
     trace = events("example")[:300]
     trace.insert(95, trace.pop(101))
-    (refusal,) = validated(trace).refusals
+    (refusal,) = validate_events(trace).refusals
     assert refusal.line == 96
     assert "is_quorum(nodes={n2, n5}) is false" in refusal.why
 
@@ -118,7 +118,7 @@ def test_two_servers_do_not_leave_at_once() -> None:
     """The library uses joint consensus for that, which our Raft does not have."""
     trace = events("example")[:800]
     trace[683]["prop"]["cc"]["changes"].append({"nid": "3", "action": "RemoveServer"})
-    (refusal,) = validated(trace).refusals
+    (refusal,) = validate_events(trace).refusals
     assert refusal.line == 684
     assert "joint consensus" in refusal.what
 
@@ -129,6 +129,6 @@ def test_a_second_change_waits_for_the_first() -> None:
     entry = trace[686]  # a client's entry
     assert entry["name"] == "Replicate"
     entry |= {"name": "ChangeConf", "prop": {"cc": {"changes": [{"nid": "3", "action": "RemoveServer"}]}}}
-    (refusal,) = validated(trace).refusals
+    (refusal,) = validate_events(trace).refusals
     assert refusal.line == 687
     assert "is_settled() is false" in refusal.why

@@ -81,33 +81,33 @@ def validate(tmp_path: Path) -> Callable[[bytes], Result]:
 
 @pytest.mark.parametrize("form", FORMS)
 def test_the_same_log_is_explained_in_every_form(validate: Callable[[bytes], Result], form: str) -> None:
-    found = validate(FORMS[form](LINES))
-    assert found.stdout.endswith("PASS: two-phase-commit explains the log: 5 lines, by 5 steps\n"), (
-        found.output
+    result = validate(FORMS[form](LINES))
+    assert result.stdout.endswith("PASS: two-phase-commit explains the log: 5 lines, by 5 steps\n"), (
+        result.output
     )
-    assert found.exit_code == 0
+    assert result.exit_code == 0
 
 
 @pytest.mark.parametrize("form", FORMS)
 def test_the_same_line_is_rejected_in_every_form(validate: Callable[[bytes], Result], form: str) -> None:
     """The line number refers to the file as an editor shows it."""
     content = FORMS[form](HASTY)
-    found = validate(content)
+    result = validate(content)
     text = {"gz": gzip.decompress, "xz": lzma.decompress, "bz2": bz2.decompress}.get(form, bytes)(content)
     decoded = text.decode("utf-16" if "UTF-16" in form else "utf-8")
     number = decoded[: decoded.index('"tm_commits"')].count("\n") + 1 - ("lines" in form)
-    assert f"run.log:{number}: {{" in " ".join(found.stdout.split()), found.output
-    assert found.exit_code == 1
+    assert f"run.log:{number}: {{" in " ".join(result.stdout.split()), result.output
+    assert result.exit_code == 1
 
 
 def test_ignored_lines_and_fields_are_reported(validate: Callable[[bytes], Result]) -> None:
     others = 'listening on :80\n{"level": "info", "msg": "ready"}\n'
     marked = [{"level": "info", **line} for line in LINES]
-    told = " ".join(validate((others + lines(marked)).encode()).stdout.split())
-    assert "1 line of" in told
-    assert "without a JSON object; the first is line 1: listening on :80" in told
-    assert 'not describing a step; the first is line 2: {"level": "info", "msg": "ready"}' in told
-    assert "left out: `level`, unknown to the spec" in told
+    output = " ".join(validate((others + lines(marked)).encode()).stdout.split())
+    assert "1 line of" in output
+    assert "without a JSON object; the first is line 1: listening on :80" in output
+    assert 'not describing a step; the first is line 2: {"level": "info", "msg": "ready"}' in output
+    assert "left out: `level`, unknown to the spec" in output
 
 
 COMMITS = '{"action": "tm_commits"}\n'
@@ -148,30 +148,34 @@ REFUSED = {
 def test_a_malformed_line_that_may_describe_a_step_is_refused(
     validate: Callable[[bytes], Result], text: str
 ) -> None:
-    place, told = REFUSED[text]
-    found = validate(text.encode())
-    said = " ".join(found.stderr.split())
-    assert (found.exit_code, f"run.log{place}" in said or not place, told in said) == (2, True, True), said
+    location, message = REFUSED[text]
+    result = validate(text.encode())
+    output = " ".join(result.stderr.split())
+    assert (result.exit_code, f"run.log{location}" in output or not location, message in output) == (
+        2,
+        True,
+        True,
+    ), output
 
 
 def test_a_compressed_log_shows_the_line_that_is_wrong(validate: Callable[[bytes], Result]) -> None:
-    found = validate(gzip.compress(lines([*LINES, {"action": "tm_comits"}]).encode()))
-    assert '7 | {"action": "tm_comits"}\n  |            ^^^^^^^^^^^' in found.stderr
+    result = validate(gzip.compress(lines([*LINES, {"action": "tm_comits"}]).encode()))
+    assert '7 | {"action": "tm_comits"}\n  |            ^^^^^^^^^^^' in result.stderr
 
 
 def test_a_log_may_come_from_another_command() -> None:
     text = lines(LINES, "bank-1  | ")
-    found = CliRunner().invoke(group, ["validate", "two-phase-commit", "-"], input=text)
-    assert found.exit_code == 0, found.output
+    result = CliRunner().invoke(group, ["validate", "two-phase-commit", "-"], input=text)
+    assert result.exit_code == 0, result.output
 
 
 def test_the_lines_of_several_containers_may_interleave(validate: Callable[[bytes], Result]) -> None:
     """`docker compose logs` merges lines in arrival order. Here, all lines of one container come first."""
     manager = [line for line in LINES if str(line.get("action", "tm_")).startswith("tm_")]
     banks = [line for line in LINES if line not in manager]
-    found = validate((lines(manager, "manager-1  | ") + lines(banks, "bank-1     | ")).encode())
-    assert found.exit_code == 0, found.output
-    assert "mixes lines from 2 containers" in " ".join(found.stdout.split())
+    result = validate((lines(manager, "manager-1  | ") + lines(banks, "bank-1     | ")).encode())
+    assert result.exit_code == 0, result.output
+    assert "mixes lines from 2 containers" in " ".join(result.stdout.split())
     assert validate((lines(manager) + lines(banks)).encode()).exit_code == 1
 
 

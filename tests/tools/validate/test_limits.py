@@ -18,7 +18,7 @@ from checker.tools.validate.partial_values import fits, parse_partial
 from checker.tools.validate.validator import ValidationRequest, validate
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.tools.validate.generated_logs import judged, write
+from tests.tools.validate.generated_logs import validate_logs, write
 
 
 @frozen
@@ -56,31 +56,31 @@ class Pump(Model[State]):
 def test_a_log_that_exceeds_a_bound_is_unknown(tmp_path: Path) -> None:
     """The fourth step exceeds the bound on the count. With a larger bound, the log is explained."""
     lines = [{"action": "turns", "arguments": {"by": 1}}] * 4
-    found = judged(Pump(), tmp_path, [lines])
-    assert (found.verdict, found.exit_code, found.explained) == ("unknown", 3, 3)
-    assert found.bounds == (("count: 0..3 (0 .. most)", "turns(by=1)"),)
-    assert "would leave the bounds of a type" in found.refusals[0].what
-    assert judged(Pump(most=4), tmp_path, [lines]).verdict == "explained"
+    result = validate_logs(Pump(), tmp_path, [lines])
+    assert (result.verdict, result.exit_code, result.explained) == ("unknown", 3, 3)
+    assert result.bounds == (("count: 0..3 (0 .. most)", "turns(by=1)"),)
+    assert "would leave the bounds of a type" in result.refusals[0].what
+    assert validate_logs(Pump(most=4), tmp_path, [lines]).verdict == "explained"
 
 
 def test_a_bound_that_the_log_does_not_reach_keeps_the_verdict_definite(tmp_path: Path) -> None:
     lines = [{"action": "turns", "state": {"count": 1}}, {"action": "turns", "state": {"count": 1}}]
-    assert judged(Pump(), tmp_path, [lines]).verdict == "not explained"
+    assert validate_logs(Pump(), tmp_path, [lines]).verdict == "not explained"
 
 
 def test_only_steps_within_the_bounds_are_suggested_as_alternatives(tmp_path: Path) -> None:
     """From a count of two, a step by two would exceed the bound."""
     lines = [{"action": "turns", "arguments": {"by": 2}}, {"action": "forces", "state": {"forced": False}}]
-    (refusal,) = judged(Pump(), tmp_path, [lines]).refusals
+    (refusal,) = validate_logs(Pump(), tmp_path, [lines]).refusals
     assert refusal.others == ("turns(by=1)",)
 
 
 def test_an_explanation_that_satisfies_the_properties_is_preferred(tmp_path: Path) -> None:
     """The first explanation that is found violates a property."""
-    found = judged(Pump(), tmp_path, [[{"state": {"count": 1}}]], skip=0)
-    assert found.verdict == "explained"
-    assert found.trace is not None
-    assert [step.action for step in found.trace.steps] == [None, "turns"]
+    result = validate_logs(Pump(), tmp_path, [[{"state": {"count": 1}}]], skip=0)
+    assert result.verdict == "explained"
+    assert result.trace is not None
+    assert [step.action for step in result.trace.steps] == [None, "turns"]
 
 
 @pytest.mark.parametrize(("count", "sure"), [(1, True), (3, False)])
@@ -89,10 +89,10 @@ def test_the_result_says_whether_every_explanation_violates_a_property(
 ) -> None:
     """Near the bound on the count, other explanations may lie beyond it."""
     lines = [{"action": "forces"}, {"state": {"count": count}}]
-    found = judged(Pump(), tmp_path, [lines], skip=0 if sure else 2)
-    assert found.verdict == "violated"
-    assert found.broken is not None
-    assert (found.broken.name, found.broken.step, found.broken.sure) == ("is_not_forced", 1, sure)
+    result = validate_logs(Pump(), tmp_path, [lines], skip=0 if sure else 2)
+    assert result.verdict == "violated"
+    assert result.broken is not None
+    assert (result.broken.name, result.broken.step, result.broken.sure) == ("is_not_forced", 1, sure)
 
 
 @frozen
@@ -108,9 +108,9 @@ class Slow(Pump):
 @pytest.mark.parametrize(("by", "verdict"), [(1, "explained"), (2, "violated")])
 def test_step_properties_are_checked_on_a_log(tmp_path: Path, by: int, verdict: str) -> None:
     lines = [{"action": "turns", "arguments": {"by": step}} for step in (1, by)]
-    found = judged(Slow(), tmp_path, [lines])
-    assert found.verdict == verdict
-    assert (found.broken and (found.broken.name, found.broken.step)) == (
+    result = validate_logs(Slow(), tmp_path, [lines])
+    assert result.verdict == verdict
+    assert (result.broken and (result.broken.name, result.broken.step)) == (
         ("is_not_hasty", 2) if by == 2 else None
     )
 
@@ -124,11 +124,11 @@ class Impatient(Meter):
 def test_an_exhausted_budget_is_reported_as_unknown(tmp_path: Path) -> None:
     files = write(tmp_path, [[{"action": "tm_commits"}]])
     logs = tuple(read_log(str(file)) for file in files)
-    found = validate(ValidationRequest(TwoPhaseCommit, logs, (), 0, Impatient(Budget(timeout_s=1e-9))))
-    assert (found.verdict, found.exit_code) == ("unknown", 3)
-    assert found.stopped is not None
-    assert "ran out" in found.stopped
-    assert found.refusals == ()
+    result = validate(ValidationRequest(TwoPhaseCommit, logs, (), 0, Impatient(Budget(timeout_s=1e-9))))
+    assert (result.verdict, result.exit_code) == ("unknown", 3)
+    assert result.stopped is not None
+    assert "ran out" in result.stopped
+    assert result.refusals == ()
 
 
 def test_a_fault_budget_is_a_bound(tmp_path: Path) -> None:
@@ -137,14 +137,14 @@ def test_a_fault_budget_is_a_bound(tmp_path: Path) -> None:
     crash = {"action": "node_crashes", "arguments": {"node": "n1"}}
     inside = {"action": "node_crashes_while_sending"}
     for last in ({**crash, "arguments": {"node": "n2"}}, inside):
-        found = judged(model, tmp_path, [[crash, last]])
-        assert (found.verdict, found.explained) == ("unknown", 1)
-        assert "crashes" in found.bounds[0][0]
+        result = validate_logs(model, tmp_path, [[crash, last]])
+        assert (result.verdict, result.explained) == ("unknown", 1)
+        assert "crashes" in result.bounds[0][0]
 
 
 def test_members_of_a_bag_are_matched_with_their_multiplicity() -> None:
-    kind = BagType(IntType(1, 5), capacity=3, max_count=None)
+    type_ = BagType(IntType(1, 5), capacity=3, max_count=None)
     data = {"x": {"#has": [4, 4]}}
-    known = parse_partial(Line("log", 1, dumps(data), data).root["x"], kind)
+    known = parse_partial(Line("log", 1, dumps(data), data).root["x"], type_)
     assert not fits(known, Bag([4, 1]))
     assert fits(known, Bag([4, 4, 1]))

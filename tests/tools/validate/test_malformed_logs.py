@@ -21,7 +21,7 @@ NONSENSE = [
 ]  # fmt: skip
 
 
-def spoiled(data: Any, random: Random) -> Any:
+def corrupt(data: Any, random: Random) -> Any:
     """Return JSON in which one part is replaced with nonsense."""
     data = deepcopy(data)
     inner: Any = data
@@ -37,14 +37,14 @@ def spoiled(data: Any, random: Random) -> Any:
 def test_nonsense_in_a_line_is_understood_or_refused_with_a_location() -> None:
     declaration = declare(TwoPhaseCommitSites())
     lines = behaviour(TwoPhaseCommitSites(), 12, 1)
-    places = []
+    locations = []
     for seed in range(1500):
         random = Random(seed)
         line = random.choice(lines)
-        data = spoiled(line if seed % 2 else less(line, random), random)
+        data = corrupt(line if seed % 2 else less(line, random), random)
         try:
             parse_events(declaration, [Log("log", (Line("log", 1, json.dumps(data), data),))])
         except CallError as error:
-            places.append(error.problem.at)
-    assert None not in places
-    assert 500 < len(places) < 1490
+            locations.append(error.problem.at)
+    assert None not in locations
+    assert 500 < len(locations) < 1490

@@ -20,15 +20,15 @@ Validate = Callable[..., Result]
 @pytest.fixture
 def validate() -> Validate:
     """Return a function that runs the command with the given arguments."""
-    return lambda *given: CliRunner().invoke(group, ["validate", *map(str, given)], prog_name="quorate")
+    return lambda *args: CliRunner().invoke(group, ["validate", *map(str, args)], prog_name="quorate")
 
 
 def test_a_copy_of_a_mapping_is_named_by_its_file(validate: Validate, tmp_path: Path) -> None:
     mine = tmp_path / "mine.py"
     mine.write_text(COPY.read_text())
-    for named in (str(mine), f"{mine}:EtcdNode"):
-        found = validate("raft", "--from", named, TRACE)
-        assert (found.exit_code, found.output.splitlines()[-1]) == (
+    for target in (str(mine), f"{mine}:EtcdNode"):
+        result = validate("raft", "--from", target, TRACE)
+        assert (result.exit_code, result.output.splitlines()[-1]) == (
             0,
             "PASS: raft explains the log: 1091 lines, by 455 steps",
         )
@@ -37,14 +37,14 @@ def test_a_copy_of_a_mapping_is_named_by_its_file(validate: Validate, tmp_path: 
 def test_an_error_in_a_mapping_is_not_blamed_on_the_log(validate: Validate, tmp_path: Path) -> None:
     mine = tmp_path / "mine.py"
     mine.write_text(COPY.read_text().replace("self.rules.commits", "self.rules.comits"))
-    found = validate("raft", "--from", mine, TRACE)
-    assert found.exit_code == 2
-    assert "has no attribute 'comits'" in found.output
-    assert "mine.py:" in found.output
+    result = validate("raft", "--from", mine, TRACE)
+    assert result.exit_code == 2
+    assert "has no attribute 'comits'" in result.output
+    assert "mine.py:" in result.output
 
 
 @pytest.mark.parametrize(
-    ("spec", "named", "said"),
+    ("spec", "target", "message"),
     [
         ("raft", "etc", "Did you mean `etcd`?"),
         ("zab", "etcd", "Name a file of your own"),
@@ -54,11 +54,11 @@ def test_an_error_in_a_mapping_is_not_blamed_on_the_log(validate: Validate, tmp_
     ],
 )
 def test_a_mapping_that_does_not_fit_the_spec_is_refused(
-    validate: Validate, spec: str, named: str, said: str
+    validate: Validate, spec: str, target: str, message: str
 ) -> None:
-    found = validate(spec, "--from", named, TRACE)
-    assert found.exit_code == 2
-    assert said in found.output
+    result = validate(spec, "--from", target, TRACE)
+    assert result.exit_code == 2
+    assert message in result.output
 
 
 def test_a_log_may_have_unrelated_lines_and_a_byte_order_mark(validate: Validate, tmp_path: Path) -> None:
@@ -67,15 +67,15 @@ def test_a_log_may_have_unrelated_lines_and_a_byte_order_mark(validate: Validate
     lines[10:10] = ["listening on port 80", '{"level": "info", "msg": "started"}']
     log = tmp_path / "log.txt"
     log.write_bytes(b"\xef\xbb\xbf" + "\r\n".join(lines).encode())
-    found = validate("raft", "--from", "etcd", log)
-    assert found.exit_code == 0
-    assert "explains the log: 50 lines" in found.output
-    assert "left out: 2 lines" in found.output
-    assert "the first is line 11: listening on port 80" in " ".join(found.output.split())
+    result = validate("raft", "--from", "etcd", log)
+    assert result.exit_code == 0
+    assert "explains the log: 50 lines" in result.output
+    assert "left out: 2 lines" in result.output
+    assert "the first is line 11: listening on port 80" in " ".join(result.output.split())
 
 
 @pytest.mark.parametrize(
-    ("kept", "said"),
+    ("kept", "message"),
     [
         (lambda number, line: number > 505, "which has entries already"),
         (lambda number, line: number > 100, "the trace begins after the first start"),
@@ -83,18 +83,18 @@ def test_a_log_may_have_unrelated_lines_and_a_byte_order_mark(validate: Validate
     ],
 )
 def test_an_incomplete_trace_is_refused(
-    validate: Validate, tmp_path: Path, kept: Callable[[int, str], bool], said: str
+    validate: Validate, tmp_path: Path, kept: Callable[[int, str], bool], message: str
 ) -> None:
     """The earlier state of the nodes, or the messages of other nodes, would be unknown."""
     lines = gzip.decompress(TRACE.read_bytes()).decode().splitlines()
     log = tmp_path / "log.jsonl"
     log.write_text("\n".join(line for number, line in enumerate(lines, 1) if kept(number, line)))
-    found = validate("raft", "--from", "etcd", log)
-    assert found.exit_code == 2
-    assert said in " ".join(found.output.split())
+    result = validate("raft", "--from", "etcd", log)
+    assert result.exit_code == 2
+    assert message in " ".join(result.output.split())
 
 
 def test_json_has_the_schema_of_other_validations(validate: Validate) -> None:
-    found = validate("raft", "--from", "etcd", "--format", "json", TRACE)
-    assert '"verdict": "explained"' in found.output
-    assert '"steps": 455' in found.output
+    result = validate("raft", "--from", "etcd", "--format", "json", TRACE)
+    assert '"verdict": "explained"' in result.output
+    assert '"steps": 455' in result.output

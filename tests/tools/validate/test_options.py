@@ -128,7 +128,7 @@ def test_no_step_is_assumed_if_another_choice_for_an_earlier_line_needs_none() -
 
 def test_a_violation_that_only_assumed_steps_avoid_is_reported() -> None:
     result = validate_log(UnsafeFork, [START, FINISH], skip=1, strict=True)
-    assert (result.exit_code, [each.step for each in result.assumed]) == (3, ["cross()"])
+    assert (result.exit_code, [assumption.step for assumption in result.assumed]) == (3, ["cross()"])
     assert any("violates avoids_two" in note for note in result.notes)
 
 

@@ -48,9 +48,9 @@ def without(number: int) -> str:
 
 
 def test_a_log_of_the_protocol_is_explained(validate: Validate) -> None:
-    found = validate("two-phase-commit", COMMITS)
-    assert found.stdout == "PASS: two-phase-commit explains the log: 6 lines, by 6 steps\n"
-    assert found.exit_code == 0
+    result = validate("two-phase-commit", COMMITS)
+    assert result.stdout == "PASS: two-phase-commit explains the log: 6 lines, by 6 steps\n"
+    assert result.exit_code == 0
 
 
 ALTERED = {
@@ -67,9 +67,9 @@ ALTERED = {
 @pytest.mark.parametrize("name", ALTERED)
 def test_an_altered_log_stops_where_it_was_altered(validate: Validate, golden: Any, name: str) -> None:
     """The case `unnamed` is still explained, because it only omits the name of an action."""
-    found = validate("two-phase-commit", ALTERED[name], options="--skip 0")
-    golden(f"validation/{name}.txt", f"{found.stdout}exit {found.exit_code}\n")
-    assert found.exit_code == int(name != "unnamed")
+    result = validate("two-phase-commit", ALTERED[name], options="--skip 0")
+    golden(f"validation/{name}.txt", f"{result.stdout}exit {result.exit_code}\n")
+    assert result.exit_code == int(name != "unnamed")
 
 
 def test_a_step_that_is_missing_is_named_and_can_be_filled_in(validate: Validate) -> None:
@@ -77,9 +77,9 @@ def test_a_step_that_is_missing_is_named_and_can_be_filled_in(validate: Validate
         "this one would be explained after rm_prepares(rm2) (--skip 1)"
         in validate("two-phase-commit", without(3)).stdout
     )
-    found = validate("two-phase-commit", without(3), options="--skip 1")
-    assert "steps missing from the log\n   3  rm_prepares(rm2)\n" in found.stdout
-    assert found.exit_code == 0
+    result = validate("two-phase-commit", without(3), options="--skip 1")
+    assert "steps missing from the log\n   3  rm_prepares(rm2)\n" in result.stdout
+    assert result.exit_code == 0
 
 
 def test_several_logs_interleave_in_any_way_unless_times_order_them(validate: Validate) -> None:
@@ -89,7 +89,7 @@ def test_several_logs_interleave_in_any_way_unless_times_order_them(validate: Va
     assert validate("two-phase-commit", "\n".join(manager), "\n".join(others)).exit_code == 0
 
     def timed(lines: list[str], begin: int) -> str:
-        return "\n".join(line[:-1] + f', "time": {begin + place}}}' for place, line in enumerate(lines))
+        return "\n".join(line[:-1] + f', "time": {begin + index}}}' for index, line in enumerate(lines))
 
     late = timed(manager, 10), timed(others[1:], 1)
     assert (
@@ -100,16 +100,16 @@ def test_several_logs_interleave_in_any_way_unless_times_order_them(validate: Va
     early = timed(manager, 1), timed(others[1:3], 10)
     assert validate("two-phase-commit", *early, options="-c rms=2").exit_code == 1
     partly = timed(manager, 1), "\n".join(others[1:3])
-    found = validate("two-phase-commit", *partly, options="-c rms=2")
-    assert "`time` is not used to order the lines, since log2.jsonl:1 has no `time`" in found.stdout
-    assert found.exit_code == 0
+    result = validate("two-phase-commit", *partly, options="-c rms=2")
+    assert "`time` is not used to order the lines, since log2.jsonl:1 has no `time`" in result.stdout
+    assert result.exit_code == 0
 
 
 def test_the_behaviour_that_was_found_can_be_replayed(validate: Validate) -> None:
     """If the log is only partly explained, that prefix is saved."""
     for text, steps in ((COMMITS, 6), (ALTERED["state"], 4)):
-        told = validate("two-phase-commit", text, options="--save-trace found.json").stderr
-        assert "lines is in found.json" in told
+        result = validate("two-phase-commit", text, options="--save-trace found.json").stderr
+        assert "lines is in found.json" in result
         replayed = CliRunner().invoke(group, ["replay", "two-phase-commit", "found.json"])
         assert (
             replayed.stdout == f"PASS: the trace is a behaviour of TwoPhaseCommit: {steps} steps replayed\n"
@@ -120,9 +120,9 @@ def test_a_violated_property_is_reported_although_the_log_is_explained(
     validate: Validate, golden: Any
 ) -> None:
     text = COMMITS + '{"action": "rm_chooses_to_abort", "arguments": {"rm": "rm2"}}\n'
-    found = validate("two-phase-commit-unilateral-abort", text)
-    golden("validation/violated.txt", f"{found.stdout}exit {found.exit_code}\n")
-    assert found.exit_code == 1
+    result = validate("two-phase-commit-unilateral-abort", text)
+    golden("validation/violated.txt", f"{result.stdout}exit {result.exit_code}\n")
+    assert result.exit_code == 1
 
 
 def test_json_report(validate: Validate) -> None:
@@ -161,9 +161,9 @@ BAD_LOGS = {
 
 @pytest.mark.parametrize("name", BAD_LOGS)
 def test_an_invalid_line_is_reported_with_its_location(validate: Validate, golden: Any, name: str) -> None:
-    found = validate("two-phase-commit", BAD_LOGS[name])
-    assert (found.exit_code, found.stdout) == (2, "")
-    golden(f"validation/bad/{name}.txt", found.stderr)
+    result = validate("two-phase-commit", BAD_LOGS[name])
+    assert (result.exit_code, result.stdout) == (2, "")
+    golden(f"validation/bad/{name}.txt", result.stderr)
 
 
 def test_logs_with_conflicting_constants_are_refused(validate: Validate) -> None:
@@ -175,6 +175,6 @@ def test_logs_with_conflicting_constants_are_refused(validate: Validate) -> None
 
 
 def test_a_missing_log_file_is_a_call_error() -> None:
-    found = CliRunner().invoke(group, ["validate", "two-phase-commit", "nowhere.jsonl"])
-    assert found.stderr.startswith("error[log/no-file]: the file `nowhere.jsonl` cannot be read")
-    assert found.exit_code == 2
+    result = CliRunner().invoke(group, ["validate", "two-phase-commit", "nowhere.jsonl"])
+    assert result.stderr.startswith("error[log/no-file]: the file `nowhere.jsonl` cannot be read")
+    assert result.exit_code == 2

@@ -22,7 +22,7 @@ class Timer(Enum):
     ELECTION = 1
 
 
-A, B, C = (Node(place) for place in (1, 2, 3))
+A, B, C = (Node(index) for index in (1, 2, 3))
 NAMES = {A: "n1", B: "n2", C: "n3"}
 
 
@@ -44,11 +44,11 @@ LOGS: dict[Node, list[JournalEntry]] = {
 
 @pytest.mark.parametrize("order", [*permutations(LOGS)])
 def test_a_vector_clock_covers_all_causes_of_its_step(order: tuple[Node, ...]) -> None:
-    found = [(node, clock) for node, _, clock in in_causal_order({node: LOGS[node] for node in order})]
-    last = dict(found)
+    ordered = [(node, clock) for node, _, clock in in_causal_order({node: LOGS[node] for node in order})]
+    last = dict(ordered)
     assert last == {A: {A: 3, B: 2}, B: {A: 2, B: 2}, C: {A: 2, C: 3}}
-    for node, clock in found:  # ShiViz rejects a clock that refers to a missing step
-        assert clock[node] == 1 + sum(other == node for other, _ in found[: found.index((node, clock))])
+    for node, clock in ordered:  # ShiViz rejects a clock that refers to a missing step
+        assert clock[node] == 1 + sum(other == node for other, _ in ordered[: ordered.index((node, clock))])
 
 
 def test_the_log_matches_the_regular_expression_on_its_first_line() -> None:

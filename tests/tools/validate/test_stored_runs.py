@@ -22,7 +22,7 @@ RUNS = sorted((ROOT / "specs" / "runs").glob("*.run.json"))
 FIGURE_8 = ROOT / "specs" / "runs" / "raft-figure-8.run.json"
 
 
-def opened(file: Path, spec: str | None = None) -> tuple[Declaration, RecordedTrace]:
+def load_run(file: Path, spec: str | None = None) -> tuple[Declaration, RecordedTrace]:
     """Load a stored run and its model, or another spec with the same constants."""
     recorded = read_trace(parse(file.read_text()))
     return declare(instantiate_recorded(find(spec or recorded.spec), recorded.constants, ())), recorded
@@ -31,17 +31,17 @@ def opened(file: Path, spec: str | None = None) -> tuple[Declaration, RecordedTr
 @pytest.mark.parametrize("file", RUNS, ids=lambda file: file.name)
 def test_a_stored_run_still_reaches_its_outcome(file: Path) -> None:
     """A broken variant's run ends in a violation. A correct protocol's run ends where its `sometimes` holds."""
-    model, recorded = opened(file)
-    found = replay(model, recorded)
-    assert found.divergence is None, found.divergence
+    model, recorded = load_run(file)
+    result = replay(model, recorded)
+    assert result.divergence is None, result.divergence
     ends = str(not is_broken(type(model.model))).lower()
-    places = ("in the last state", "for the last step")
-    assert found.conclusion in [(f"`{recorded.property}` is {ends} {place}",) for place in places]
+    phrases = ("in the last state", "for the last step")
+    assert result.conclusion in [(f"`{recorded.property}` is {ends} {index}",) for index in phrases]
 
 
 def test_figure_8_shows_that_a_committed_entry_is_overwritten() -> None:
     """The leader of term 3 commits an entry of term 1, and the leader of term 4 overwrites it."""
-    model, recorded = opened(FIGURE_8)
+    model, recorded = load_run(FIGURE_8)
     behaviour = replay(model, recorded).behaviour
     logs = [{repr(n): server.log for n, server in move.state.nodes.items()} for move in behaviour]
     committed = [
@@ -58,31 +58,31 @@ def test_figure_8_shows_that_a_committed_entry_is_overwritten() -> None:
 
 
 def test_raft_takes_the_same_steps_and_commits_nothing() -> None:
-    model, recorded = opened(FIGURE_8, "raft")
-    found = replay(model, recorded)
-    assert found.conclusion == ("`state_machine_safety` is true in the last state",)
-    assert all(server.commit_index == 0 for server in found.behaviour[-1].state.nodes.values())
+    model, recorded = load_run(FIGURE_8, "raft")
+    result = replay(model, recorded)
+    assert result.conclusion == ("`state_machine_safety` is true in the last state",)
+    assert all(server.commit_index == 0 for server in result.behaviour[-1].state.nodes.values())
 
 
 def test_a_run_without_an_initial_state_starts_in_the_only_one() -> None:
-    model, recorded = opened(FIGURE_8)
+    model, recorded = load_run(FIGURE_8)
     first, *others = recorded.steps
     assert replay(model, evolve(recorded, steps=({"action": None}, *others))).divergence is None
-    several = declare(find("paxos-nodes")())
+    cluster = declare(find("paxos-nodes")())
     with pytest.raises(CallError) as caught:
-        replay(several, evolve(recorded, steps=({"action": None},)))
+        replay(cluster, evolve(recorded, steps=({"action": None},)))
     assert caught.value.problem.code == "replay/no-trace"
     assert "state" in first
 
 
 def test_a_run_does_not_leave_the_bounds_of_the_spec() -> None:
     """The run records no states, so only the bounds check can notice."""
-    model, recorded = opened(FIGURE_8)
+    model, recorded = load_run(FIGURE_8)
     small = declare(instantiate_recorded(type(model.model), recorded.constants, ("max_term=1",)))
-    found = replay(small, recorded)
-    assert found.divergence is not None
-    assert found.divergence.step == 4
-    assert "would leave the bounds of a type" in found.divergence.what
+    result = replay(small, recorded)
+    assert result.divergence is not None
+    assert result.divergence.step == 4
+    assert "would leave the bounds of a type" in result.divergence.what
 
 
 def test_a_trace_has_states_and_a_run_has_actions() -> None:
@@ -95,7 +95,7 @@ def test_a_trace_has_states_and_a_run_has_actions() -> None:
 
 
 def test_a_step_that_the_spec_does_not_take_ends_the_replay() -> None:
-    model, recorded = opened(FIGURE_8)
-    found = replay(model, evolve(recorded, steps=(recorded.steps[0], *recorded.steps[2:])))
-    assert found.divergence is not None
-    assert (found.divergence.step, found.divergence.refused) == (1, True)
+    model, recorded = load_run(FIGURE_8)
+    result = replay(model, evolve(recorded, steps=(recorded.steps[0], *recorded.steps[2:])))
+    assert result.divergence is not None
+    assert (result.divergence.step, result.divergence.refused) == (1, True)

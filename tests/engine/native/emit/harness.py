@@ -41,13 +41,13 @@ WARNINGS = ["-Wall", "-Wextra", "-Werror", "-Wno-unused-function", "-Wno-maybe-u
 
 def free(node: Expr, environment: dict[str, Any]) -> list[Local]:
     """The free variables of an expression that the environment binds, without duplicates."""
-    found = {n.name: n for n in iter_subexpressions(node) if isinstance(n, Local) and n.name in environment}
-    return list(found.values())
+    by_name = {n.name: n for n in iter_subexpressions(node) if isinstance(n, Local) and n.name in environment}
+    return list(by_name.values())
 
 
 def functions(cases: Sequence[tuple[Expr, Any]], environment: dict[str, Any]) -> list[Function]:
     """Two functions for each case: one evaluates the expression, the other compares it with the expected value."""
-    made = []
+    functions = []
     for number, (node, expected) in enumerate(cases):
         names = free(node, environment)
         variables = tuple(Variable(n.name, n.type) for n in names)
@@ -55,9 +55,9 @@ def functions(cases: Sequence[tuple[Expr, Any]], environment: dict[str, Any]) ->
         call = Call(f"case_{number}", arguments, type=node.type)
         other = call if expected is None else Literal(expected, type=node.type)
         test = Equal(call, other, type=BOOL)
-        made.append(Function(f"case_{number}", variables, node, f"case_{number}"))
-        made.append(Function(f"check_{number}", (), test, f"check_{number}"))
-    return made
+        functions.append(Function(f"case_{number}", variables, node, f"case_{number}"))
+        functions.append(Function(f"check_{number}", (), test, f"check_{number}"))
+    return functions
 
 
 class Unfolded(Unit):
@@ -68,14 +68,14 @@ class Unfolded(Unit):
         return False
 
 
-def unit_of(program: Program, checks: Sequence[str]) -> str:
+def emit_unit(program: Program, checks: Sequence[str]) -> str:
     """C source for some parameterless functions, plus a dispatcher that calls them by number."""
     layouts = Layouts(program)
     unit = Unfolded(program, layouts)
     calls = []
     for number, name in enumerate(checks):
-        made = emit_function(unit, HANDLERS, name)
-        calls.append(f"    case {number}: return {made.name}({'&worker' if made.escapes else ''});\n")
+        emitted = emit_function(unit, HANDLERS, name)
+        calls.append(f"    case {number}: return {emitted.name}({'&worker' if emitted.escapes else ''});\n")
     return (
         f"{STUB}\n{unit.text()}\n"
         "int check(int number);\n"
@@ -85,11 +85,11 @@ def unit_of(program: Program, checks: Sequence[str]) -> str:
     )
 
 
-def compiled(text: str, folder: Path, *flags: str) -> ctypes.CDLL:
+def compile_library(text: str, folder: Path, *flags: str) -> ctypes.CDLL:
     """Compile and load C source, treating warnings as errors."""
     source, library = folder / "unit.c", folder / "unit.so"
     source.write_text(text)
     command = ["gcc", "-std=gnu11", "-O1", *WARNINGS, *flags, "-shared", "-fPIC"]
-    done = subprocess.run([*command, str(source), "-o", str(library)], capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr[:6000]
+    result = subprocess.run([*command, str(source), "-o", str(library)], capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr[:6000]
     return ctypes.CDLL(str(library))

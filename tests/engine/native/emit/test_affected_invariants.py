@@ -10,7 +10,7 @@ from checker.compiler.ir.passes.pipeline import optimise
 from checker.engine.declare import declare
 from checker.engine.native.emit.affected_invariants import compute_read_set
 from checker.lang import Between, Map, Model, Size, Sort, action, always, evolve, frozen, initial
-from tests.engine.native.test_engine import seen
+from tests.engine.native.test_engine import summarise
 
 Bit = Annotated[int, Between(0, 1)]
 
@@ -98,7 +98,7 @@ def test_violations_in_out_of_bounds_states_are_found() -> None:
     python, native = (
         check(Overflows(), engine=engine, keep_going=True, symmetry=False) for engine in ("python", "native")
     )
-    assert seen(native) == seen(python)
+    assert summarise(native) == summarise(python)
     assert all(
         outcome.trace for outcome in native.properties if outcome.name.startswith(("through", "whole"))
     )

@@ -13,7 +13,7 @@ from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.printer import format_definition
 from checker.compiler.ir.program import Program
 from tests.engine.native.emit.expressions import KINDS, POINT, Grammar
-from tests.engine.native.emit.harness import ESCAPED, compiled, functions, unit_of
+from tests.engine.native.emit.harness import ESCAPED, compile_library, emit_unit, functions
 
 STUCK = object()
 EMPTY = Program("Expressions", (), POINT, (), (), (), (), (), ())
@@ -22,13 +22,13 @@ EMPTY = Program("Expressions", (), POINT, (), (), (), (), (), ())
 def values(cases: list[Expr], environment: dict[str, Any]) -> list[Any]:
     """The interpreter's value for each case, or STUCK."""
     machine = Evaluator(EMPTY)
-    found = []
+    values = []
     for case in cases:
         try:
-            found.append(machine.value(case, environment))
+            values.append(machine.value(case, environment))
         except Stuck:
-            found.append(STUCK)
-    return found
+            values.append(STUCK)
+    return values
 
 
 def differences(seed: int, many: int, depth: int, folder: Path) -> tuple[list[str], int]:
@@ -36,13 +36,15 @@ def differences(seed: int, many: int, depth: int, folder: Path) -> tuple[list[st
     grammar = Grammar(seed)
     cases = [grammar.expression(grammar.random.choice(KINDS), depth) for _ in range(many)]
     expected = values(cases, grammar.environment)
-    shown = [None if v is STUCK or c.type.fault(v) else v for c, v in zip(cases, expected, strict=True)]
-    made = functions(list(zip(cases, shown, strict=True)), grammar.environment)
-    text = unit_of(evolve(EMPTY, functions=tuple(made)), [f"check_{n}" for n in range(many)])
-    library = compiled(text, folder, "-Wno-tautological-compare", "-Wno-unused-but-set-variable")
+    expected_text = [
+        None if v is STUCK or c.type.fault(v) else v for c, v in zip(cases, expected, strict=True)
+    ]
+    definitions = functions(list(zip(cases, expected_text, strict=True)), grammar.environment)
+    text = emit_unit(evolve(EMPTY, functions=tuple(definitions)), [f"check_{n}" for n in range(many)])
+    library = compile_library(text, folder, "-Wno-tautological-compare", "-Wno-unused-but-set-variable")
     answers = [library.check(number) for number in range(many)]
     wrong = [
-        f"{format_definition(made[2 * n])}\ngives {answers[n]}; expected {expected[n]!r}"
+        f"{format_definition(definitions[2 * n])}\ngives {answers[n]}; expected {expected[n]!r}"
         for n in range(many)
         if (answers[n] != 1 and answers[n] != ESCAPED) or (expected[n] is STUCK and answers[n] != ESCAPED)
     ]
@@ -51,6 +53,6 @@ def differences(seed: int, many: int, depth: int, folder: Path) -> tuple[list[st
 
 def test_random_expressions_evaluate_the_same_in_c(tmp_path: Path) -> None:
     """C never returns a different value, and returns one for most expressions."""
-    wrong, given = differences(1, 250, 3, tmp_path)
+    wrong, evaluated = differences(1, 250, 3, tmp_path)
     assert wrong == []
-    assert given > 150
+    assert evaluated > 150

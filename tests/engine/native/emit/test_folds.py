@@ -13,7 +13,7 @@ from checker.compiler.ir.nodes import BOOL, INT, Expr, Local
 from checker.compiler.ir.program import Program
 from checker.lang.types import TupleType
 from tests.engine.native.emit.expressions import NUMBERS, POINT
-from tests.engine.native.emit.harness import compiled, functions, unit_of
+from tests.engine.native.emit.harness import compile_library, emit_unit, functions
 
 PAIR = TupleType((INT, INT))
 A, B, X, GIVEN = (
@@ -34,8 +34,8 @@ def plus(left: Expr, right: Expr) -> Expr:
     return n.Arithmetic("+", left, right, type=INT)
 
 
-def item(place: int) -> Expr:
-    return n.Item(T, place, type=INT)
+def item(index: int) -> Expr:
+    return n.Item(T, index, type=INT)
 
 
 def after_let(then: Expr, other: Expr, result: Expr) -> Expr:
@@ -44,7 +44,7 @@ def after_let(then: Expr, other: Expr, result: Expr) -> Expr:
     return n.Let("t", n.If(small, then, other, type=PAIR), result, type=PAIR)
 
 
-def named(body: Expr) -> Expr:
+def bind_items(body: Expr) -> Expr:
     """Bind the items of `t` to `c` and `d` in `body`."""
     return n.Let("c", item(0), n.Let("d", item(1), body, type=PAIR), type=PAIR)
 
@@ -57,8 +57,8 @@ BODIES: list[Expr] = [
     after_let(pair(B, A), pair(A, plus(B, X)), pair(item(0), item(1))),
     after_let(pair(B, A), pair(plus(A, X), B), pair(item(1), item(0))),
     after_let(pair(A, B), pair(B, B), pair(item(1), A)),
-    after_let(pair(plus(B, X), A), pair(B, plus(A, B)), named(pair(D, C))),
-    after_let(pair(plus(B, X), A), pair(B, X), named(pair(C, B))),
+    after_let(pair(plus(B, X), A), pair(B, plus(A, B)), bind_items(pair(D, C))),
+    after_let(pair(plus(B, X), A), pair(B, X), bind_items(pair(C, B))),
 ]
 
 
@@ -69,6 +69,6 @@ def test_loop_accumulators_are_assigned_simultaneously(at: int, tmp_path: Path) 
     case = n.Fold(("a", "b"), start, "x", GIVEN, None, BODIES[at], type=PAIR)
     known = {"given": (1, 3, 0, 5, 1, 2)}
     expected = Evaluator(EMPTY).value(case, known)
-    made = functions([(case, expected)], known)
-    library = compiled(unit_of(evolve(EMPTY, functions=tuple(made)), ["check_0"]), tmp_path)
+    definitions = functions([(case, expected)], known)
+    library = compile_library(emit_unit(evolve(EMPTY, functions=tuple(definitions)), ["check_0"]), tmp_path)
     assert library.check(0) == 1

@@ -24,9 +24,9 @@ from checker.engine.native.search_program import compile_for_search
 from checker.frontend.declared import Declaration
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.resolve import Resolver
-from tests.compiler.interpreter.test_against_cpython import INSTANCES, declared, marked
+from tests.compiler.interpreter.test_against_cpython import INSTANCES, as_param, declare_spec
 from tests.engine.native.emit.harness import WARNINGS
-from tests.programs.oracles import RAISES, by_cpython, reachable, sampled
+from tests.programs.oracles import RAISES, evaluate_in_cpython, reachable, sample_states
 
 RUNTIME = Path(__file__).resolve().parents[4] / "checker" / "engine" / "native" / "runtime"
 BEYOND = "beyond the boundary"
@@ -48,69 +48,71 @@ depends on the order in which they come.  So they are compared in states that a 
 KINDS = {"always": Kind.ALWAYS, "step": Kind.STEP, "sometimes": Kind.SOMETIMES}
 
 
-def loaded(made: Generated, folder: Path, *flags: str) -> Library:
+def load_library(generated: Generated, folder: Path, *flags: str) -> Library:
     """Compile and load the generated code with the runtime, treating warnings as errors."""
     source, library = folder / "model.c", folder / "model.so"
-    source.write_text(made.text)
+    source.write_text(generated.text)
     command = ["gcc", "-std=gnu11", "-O1", *WARNINGS, *flags, f"-I{RUNTIME}", "-shared", "-fPIC", "-pthread"]
-    done = subprocess.run([*command, str(source), "-o", str(library)], capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr[:6000]
+    result = subprocess.run([*command, str(source), "-o", str(library)], capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr[:6000]
     return Library(library)
 
 
-def by_reference(declaration: Declaration, made: Generated, pair: tuple[Any, Any]) -> dict[str, Any]:
+def evaluate_in_python(
+    declaration: Declaration, generated: Generated, pair: tuple[Any, Any]
+) -> dict[str, Any]:
     """Evaluate every action and predicate in a state with CPython.
 
     An action maps to the counts of its successors, each given as packed words or as the bound that it exceeds. A
     predicate maps to its value.
     """
-    outcomes = by_cpython(declaration, pair)
+    outcomes = evaluate_in_cpython(declaration, pair)
     expected: dict[str, Any] = {
         p.name: outcomes[p.name] for p in (*declaration.properties, *declaration.lemmas)
     }
-    for name in made.actions:
+    for name in generated.actions:
         choices = outcomes[name]
-        found = {} if choices == RAISES else {a: outcomes[name, a] for a in choices}
-        if choices == RAISES or RAISES in found.values():
+        actual = {} if choices == RAISES else {a: outcomes[name, a] for a in choices}
+        if choices == RAISES or RAISES in actual.values():
             expected[name] = RAISES
             continue
         counts: Counter[Any] = Counter()
-        for arguments, successor in found.items():
+        for arguments, successor in actual.items():
             if successor is not None:
-                counts[packed(declaration, made, successor)] += choices[arguments]
+                counts[pack_state(declaration, generated, successor)] += choices[arguments]
         expected[name] = counts
     return expected
 
 
-def packed(declaration: Declaration, made: Generated, state: Any) -> Any:
+def pack_state(declaration: Declaration, generated: Generated, state: Any) -> Any:
     """A state as packed words, or the text of the bound that it exceeds, or BEYOND if it is outside the boundary."""
     fault = declaration.state.fault(state)
     if fault is not None:
         return bound_text(fault).removeprefix(".")
     if all(part.function(declaration.model, state) for part in declaration.boundary):
-        return made.codec.encode(state)
+        return generated.codec.encode(state)
     return BEYOND
 
 
-def by_library(library: Library, made: Generated, pair: tuple[Any, Any]) -> dict[str, Any]:
-    """Like `by_reference`, but evaluated by generated code."""
-    words, after = (made.codec.encode(state) for state in pair)
+def evaluate_in_c(library: Library, generated: Generated, pair: tuple[Any, Any]) -> dict[str, Any]:
+    """Like `evaluate_in_python`, but evaluated by generated code."""
+    words, after = (generated.codec.encode(state) for state in pair)
     assert words is not None
-    found: dict[str, Any] = {name: Counter() for name in made.actions}
+    actual: dict[str, Any] = {name: Counter() for name in generated.actions}
     for listed in library.successors(words):
-        name = made.actions[listed.action]
+        name = generated.actions[listed.action]
         if listed.bound < 0:
-            found[name] = LEFT_TO_THE_HOST
+            actual[name] = LEFT_TO_THE_HOST
         else:
-            texts = (None, *made.packed.bounds, BEYOND)
+            texts = (None, *generated.packed.bounds, BEYOND)
             text = texts[listed.bound]
-            found[name][text or listed.words] += 1
-    names = {"always": made.always, "step": made.steps, "sometimes": made.sometimes}
+            actual[name][text or listed.words] += 1
+    names = {"always": generated.always, "step": generated.steps, "sometimes": generated.sometimes}
     for kind, number in KINDS.items():
-        for place, name in enumerate(names[kind]):
-            answer = library.evaluate(number, place, words, after if kind == "step" else None)
-            found[name] = LEFT_TO_THE_HOST if answer is None else answer
-    return found
+        for index, name in enumerate(names[kind]):
+            answer = library.evaluate(number, index, words, after if kind == "step" else None)
+            actual[name] = LEFT_TO_THE_HOST if answer is None else answer
+    return actual
 
 
 def differences(
@@ -121,31 +123,35 @@ def differences(
     In random states, generated code may escape, and CPython may raise where generated code does not: whether one
     member of a set decides a quantifier before another raises depends on the iteration order.
     """
-    made = generate_code(optimise(compile_for_search(evolve(declaration, refinements=()))[0]))
+    generated = generate_code(optimise(compile_for_search(evolve(declaration, refinements=()))[0]))
     reached = reachable(declaration, number)
-    states = [*reached, *sampled(declaration, number if anywhere else 0)]
+    states = [*reached, *sample_states(declaration, number if anywhere else 0)]
     pairs = list(zip(states, states[1:] + states[:1], strict=True))
-    references = [by_reference(declaration, made, pair) for pair in pairs[: len(reached)]]
+    references = [evaluate_in_python(declaration, generated, pair) for pair in pairs[: len(reached)]]
     with patch.object(Resolver, "widen"):  # random states of each wider type would outgrow it again
-        references += [by_reference(declaration, made, pair) for pair in pairs[len(reached) :]]
-    library = loaded(made, folder, *flags)  # only now, when no guessed type can be outgrown any more
+        references += [evaluate_in_python(declaration, generated, pair) for pair in pairs[len(reached) :]]
+    library = load_library(
+        generated, folder, *flags
+    )  # only now, when no guessed type can be outgrown any more
     wrong, left = [], 0
-    for place, (pair, expected) in enumerate(zip(pairs, references, strict=True)):
-        found = by_library(library, made, pair)
+    for index, (pair, expected) in enumerate(zip(pairs, references, strict=True)):
+        actual = evaluate_in_c(library, generated, pair)
         for name, outcome in expected.items():
-            if found[name] == LEFT_TO_THE_HOST:
-                left += outcome != RAISES and place < len(reached)
-            elif found[name] != outcome and not (outcome == RAISES and place >= len(reached)):
-                wrong.append((name, pair, outcome, found[name]))
+            if actual[name] == LEFT_TO_THE_HOST:
+                left += outcome != RAISES and index < len(reached)
+            elif actual[name] != outcome and not (outcome == RAISES and index >= len(reached)):
+                wrong.append((name, pair, outcome, actual[name]))
     return wrong, left
 
 
-@pytest.mark.parametrize("instance", [marked(instance) for instance in INSTANCES])
+@pytest.mark.parametrize("instance", [as_param(instance) for instance in INSTANCES])
 @restart_if_outgrown  # a state here may need a wider type than the declaration has guessed
 def test_generated_code_agrees_with_cpython_on_library_specs(
     instance: tuple[str, dict[str, Any]], tmp_path: Path
 ) -> None:
     """Only the specs in `HOSTED` escape to the host."""
-    wrong, left = differences(declared(*instance), tmp_path, 40, anywhere=not instance[0].startswith(TIES))
+    wrong, left = differences(
+        declare_spec(*instance), tmp_path, 40, anywhere=not instance[0].startswith(TIES)
+    )
     assert wrong == []
     assert (left > 0) == (instance[0] in HOSTED)

@@ -16,7 +16,7 @@ from checker.compiler.ir.program import Program
 from checker.lang import frozen
 from checker.lang.types import IntType, RecordType, SetType, UnionType
 from tests.engine.native.emit.expressions import COLOR, NODE, POINT, Color, Node, Point
-from tests.engine.native.emit.harness import compiled, functions, unit_of
+from tests.engine.native.emit.harness import compile_library, emit_unit, functions
 
 
 @frozen
@@ -49,14 +49,14 @@ def conditions(member: Local, option: RecordType) -> list[Expr]:
     """Conditions on a member of type `option`, on its own or compared with a variable, and their negations."""
     if option == VOTE:
         by, digit = field(member, VOTE, "by"), field(member, VOTE, "digit")
-        found: list[Expr] = [
+        candidates: list[Expr] = [
             n.Equal(digit, NUMBER, type=BOOL),
             n.Less(digit, n.Literal(1, type=INT), strict=False, type=BOOL),
             n.Member(by, SOME, type=BOOL),
         ]
     else:
         x, color = field(member, POINT, "x"), field(member, POINT, "color")
-        found = [
+        candidates = [
             n.Equal(x, NUMBER, type=BOOL),
             n.Equal(n.Literal(2, type=INT), x, type=BOOL),
             n.Equal(n.Field(PLACE, "x", type=IntType(0, 3)), x, type=BOOL),
@@ -65,30 +65,30 @@ def conditions(member: Local, option: RecordType) -> list[Expr]:
             n.Less(x, NUMBER, strict=True, type=BOOL),
             n.Equal(color, n.Literal(Color.RED, type=COLOR), type=BOOL),
         ]
-    return [*found, *[n.Not(condition, type=BOOL) for condition in found]]
+    return [*candidates, *[n.Not(condition, type=BOOL) for condition in candidates]]
 
 
 def node(random: Random, number: int) -> Expr:
     """A quantifier, comprehension or count over a set of messages or of points, with some conditions."""
-    kind = random.choice([MESSAGES, POINTS])
-    member = Local(f"m_{number}", type=kind.item)
-    ranged = For(member.name, Local("messages" if kind is MESSAGES else "points", type=kind))
-    option = POINT if kind is POINTS else random.choice([POINT, VOTE])
-    asked = random.choices(conditions(member, option), k=random.randint(1, 3))
-    if kind is MESSAGES:
-        asked.insert(0, n.Is(member, option, type=BOOL))
-    tests = tuple(map(Where, asked[:-1]))
+    type_ = random.choice([MESSAGES, POINTS])
+    member = Local(f"m_{number}", type=type_.item)
+    ranged = For(member.name, Local("messages" if type_ is MESSAGES else "points", type=type_))
+    option = POINT if type_ is POINTS else random.choice([POINT, VOTE])
+    predicates = random.choices(conditions(member, option), k=random.randint(1, 3))
+    if type_ is MESSAGES:
+        predicates.insert(0, n.Is(member, option, type=BOOL))
+    tests = tuple(map(Where, predicates[:-1]))
     match random.randint(0, 4):
         case 0:
-            return n.Quantifier("any", (ranged, *tests), asked[-1], type=BOOL)
+            return n.Quantifier("any", (ranged, *tests), predicates[-1], type=BOOL)
         case 1:
-            return n.Quantifier("all", (ranged, *tests), asked[-1], type=BOOL)
+            return n.Quantifier("all", (ranged, *tests), predicates[-1], type=BOOL)
         case 2:
-            return n.Not(n.Quantifier("all", (ranged, *tests), asked[-1], type=BOOL), type=BOOL)
+            return n.Not(n.Quantifier("all", (ranged, *tests), predicates[-1], type=BOOL), type=BOOL)
         case 3:
-            return n.Aggregate("count", (ranged, *tests, Where(asked[-1])), None, None, type=INT)
+            return n.Aggregate("count", (ranged, *tests, Where(predicates[-1])), None, None, type=INT)
         case _:
-            return n.Comprehension((ranged, *tests, Where(asked[-1])), member, type=kind)
+            return n.Comprehension((ranged, *tests, Where(predicates[-1])), member, type=type_)
 
 
 def environment(random: Random) -> dict[str, Any]:
@@ -112,27 +112,29 @@ def test_masks_select_the_same_members_as_the_conditions(tmp_path: Path) -> None
     cases = [node(random, number) for number in range(400)]
     for number, names in enumerate(known):
         expected = [Evaluator(EMPTY).value(case, names) for case in cases]
-        made = functions(list(zip(cases, expected, strict=True)), names)
+        definitions = functions(list(zip(cases, expected, strict=True)), names)
         folder = tmp_path / str(number)
         folder.mkdir()
-        text = unit_of(evolve(EMPTY, functions=tuple(made)), [f"check_{n}" for n in range(len(cases))])
-        library = compiled(text, folder, "-Wno-tautological-compare")
+        text = emit_unit(
+            evolve(EMPTY, functions=tuple(definitions)), [f"check_{n}" for n in range(len(cases))]
+        )
+        library = compile_library(text, folder, "-Wno-tautological-compare")
         assert [library.check(n) for n in range(len(cases))] == [1] * len(cases)
 
 
-def c_of(case: Expr) -> str:
+def generate_c(case: Expr) -> str:
     """The generated C for one expression."""
     random = Random(0)
-    made = functions([(case, None)], environment(random))
-    text = unit_of(evolve(EMPTY, functions=tuple(made)), ["check_0"])
+    compiled = functions([(case, None)], environment(random))
+    text = emit_unit(evolve(EMPTY, functions=tuple(compiled)), ["check_0"])
     return text[text.index("static bool case_0") :].partition("\n}")[0]
 
 
-def quantified(*asked: Expr) -> str:
+def generate_quantifier(*args: Expr) -> str:
     """The generated C that tests whether any message satisfies the conditions."""
     ranged = For("m", Local("messages", type=MESSAGES))
-    *first, last = asked
-    return c_of(n.Quantifier("any", (ranged, *map(Where, first)), last, type=BOOL))
+    *first, last = args
+    return generate_c(n.Quantifier("any", (ranged, *map(Where, first)), last, type=BOOL))
 
 
 M: Local = Local("m", type=MESSAGE)
@@ -140,27 +142,27 @@ IS_POINT = n.Is(M, POINT, type=BOOL)
 
 
 @pytest.mark.parametrize(
-    "asked",
+    "tests",
     [
         (IS_POINT, n.Equal(field(M, POINT, "color"), COLOURED, type=BOOL)),
         (IS_POINT, n.Equal(field(M, POINT, "x"), NUMBER, type=BOOL)),
         (n.Is(M, VOTE, type=BOOL), n.Member(field(M, VOTE, "by"), SOME, type=BOOL)),
     ],
 )
-def test_masked_conditions_are_not_tested_per_member(asked: tuple[Expr, ...]) -> None:
+def test_masked_conditions_are_not_tested_per_member(tests: tuple[Expr, ...]) -> None:
     """One operation on the whole set selects the members."""
-    before, _, loop = quantified(*asked).partition("for (")
+    before, _, loop = generate_quantifier(*tests).partition("for (")
     assert ("m_candidates" in before, "if (" in loop) == (True, False)
 
 
 @pytest.mark.parametrize(
-    "asked",
+    "tests",
     [
         (n.Equal(field(M, POINT, "x"), n.Literal(1, type=INT), type=BOOL),),
         (IS_POINT, n.Less(field(M, POINT, "x"), NUMBER, strict=True, type=BOOL)),
     ],
 )
-def test_conditions_that_cannot_be_masked_are_tested_in_the_loop(asked: tuple[Expr, ...]) -> None:
+def test_conditions_that_cannot_be_masked_are_tested_in_the_loop(tests: tuple[Expr, ...]) -> None:
     """One is undefined for members of another option; the other has no mask for out-of-range numbers."""
-    loop = quantified(*asked).partition("for (")[2]
+    loop = generate_quantifier(*tests).partition("for (")[2]
     assert any(".x" in line or "->x" in line for line in loop.splitlines() if "if (" in line)

@@ -11,7 +11,7 @@ from checker.compiler.ir.traversal import NODES
 from checker.engine.native.emit.handlers import HANDLERS
 from tests.compiler.interpreter.test_nodes import CASES, ENVIRONMENT, STUCK
 from tests.compiler.ir.samples import PROGRAM
-from tests.engine.native.emit.harness import ESCAPED, compiled, functions, unit_of
+from tests.engine.native.emit.harness import ESCAPED, compile_library, emit_unit, functions
 
 
 @pytest.fixture(scope="module")
@@ -19,9 +19,9 @@ def answers(tmp_path_factory: pytest.TempPathFactory) -> list[int]:
     """The result of each case in C: whether the value was the expected one, or ESCAPED."""
     folder: Path = tmp_path_factory.mktemp("nodes")
     cases = [(node, None if expected is STUCK else expected) for node, expected in CASES]
-    made = functions(cases, ENVIRONMENT)
-    program = evolve(PROGRAM, functions=(*PROGRAM.functions, *made))
-    library = compiled(unit_of(program, [f"check_{n}" for n in range(len(cases))]), folder)
+    definitions = functions(cases, ENVIRONMENT)
+    program = evolve(PROGRAM, functions=(*PROGRAM.functions, *definitions))
+    library = compile_library(emit_unit(program, [f"check_{n}" for n in range(len(cases))]), folder)
     return [library.check(number) for number in range(len(cases))]
 
 

@@ -34,5 +34,5 @@ def agrees(seed: int, folder: Path) -> bool:
 
 @pytest.mark.parametrize("block", [0, 1])
 def test_seeded_random_models_agree_with_cpython(block: int, tmp_path: Path) -> None:
-    compared = [agrees(seed, tmp_path) for seed in range(4 * block, 4 * block + 4)]
-    assert compared.count(False) <= 1
+    counts = [agrees(seed, tmp_path) for seed in range(4 * block, 4 * block + 4)]
+    assert counts.count(False) <= 1

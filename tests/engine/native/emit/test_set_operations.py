@@ -15,7 +15,7 @@ from checker.compiler.ir.nodes import BOOL, INT, Expr, For, Local, Where
 from checker.compiler.ir.program import Program
 from checker.lang import frozen
 from checker.lang.types import FiniteType, IntType, RecordType, SetType, UnionType
-from tests.engine.native.emit.harness import compiled, functions, unit_of
+from tests.engine.native.emit.harness import compile_library, emit_unit, functions
 
 
 @frozen
@@ -42,7 +42,7 @@ class Middle:
 WIDE = IntType(-100_000, 100_000)
 LEFT, MIDDLE, RIGHT = (RecordType(cls, (("x", WIDE),)) for cls in (Left, Middle, Right))
 TWO, THREE = UnionType((LEFT, RIGHT)), UnionType((LEFT, MIDDLE, RIGHT))
-LEFTS, RIGHTS, TWOS, THREES = (SetType(kind, 40) for kind in (LEFT, RIGHT, TWO, THREE))
+LEFTS, RIGHTS, TWOS, THREES = (SetType(type_, 40) for type_ in (LEFT, RIGHT, TWO, THREE))
 DIGITS, NUMBERS = SetType(IntType(0, 9)), SetType(WIDE, 40)
 NARROWER: dict[SetType, list[SetType]] = {THREES: [TWOS, LEFTS, RIGHTS], TWOS: [LEFTS, RIGHTS]}
 MADE: dict[FiniteType, list[RecordType]] = {
@@ -61,43 +61,45 @@ NAMES = {
 EMPTY = Program("Sets", (), LEFT, (), (), (), (), (), ())
 
 
-def made(random: Random, kind: FiniteType, number: Expr) -> Expr:
+def make_member(random: Random, type_: FiniteType, number: Expr) -> Expr:
     """An expression of the given member type, built from a number."""
-    if isinstance(kind, IntType):
+    if isinstance(type_, IntType):
         return number
-    option = random.choice(MADE[kind])
+    option = random.choice(MADE[type_])
     record = n.MakeRecord((number,), type=option)
-    return record if option == kind else n.Coerce(record, type=kind)
+    return record if option == type_ else n.Coerce(record, type=type_)
 
 
-def comprehension(random: Random, kind: SetType, name: str) -> Expr:
+def comprehension(random: Random, type_: SetType, name: str) -> Expr:
     """A comprehension over `digits`, optionally filtered."""
     digit = Local(f"d_{name}", type=IntType(0, 9))
     ranged = For(digit.name, Local("digits", type=DIGITS))
     tests = [Where(n.Less(digit, n.Literal(7, type=INT), strict=True, type=BOOL))]
-    return n.Comprehension((ranged, *random.choice([(), tests])), made(random, kind.item, digit), type=kind)
+    return n.Comprehension(
+        (ranged, *random.choice([(), tests])), make_member(random, type_.item, digit), type=type_
+    )
 
 
-def tree(random: Random, kind: SetType, depth: int, name: str = "0") -> Expr:
+def tree(random: Random, type_: SetType, depth: int, name: str = "0") -> Expr:
     """A random tree of set operations, in which some operands are coerced from narrower types."""
     choice = random.randint(0, 9)
     if depth and choice < 6:
         operator = random.choice(OPERATORS)
-        sides = [tree(random, kind, depth - 1, f"{name}{side}") for side in "ab"]
-        return n.SetOperation(operator, *sides, type=kind)
-    if choice < 8 and kind in NARROWER:
-        narrow = random.choice(NARROWER[kind])
-        return n.Coerce(tree(random, narrow, max(depth - 1, 0), f"{name}c"), type=kind)
+        sides = [tree(random, type_, depth - 1, f"{name}{side}") for side in "ab"]
+        return n.SetOperation(operator, *sides, type=type_)
+    if choice < 8 and type_ in NARROWER:
+        narrow = random.choice(NARROWER[type_])
+        return n.Coerce(tree(random, narrow, max(depth - 1, 0), f"{name}c"), type=type_)
     match random.randint(0, 2):
         case 0:
-            return Local(NAMES[kind], type=kind)
+            return Local(NAMES[type_], type=type_)
         case 1:
             numbers = [
                 n.Literal(random.randint(0, 9), type=IntType(0, 9)) for _ in range(random.randint(0, 4))
             ]
-            return n.MakeSet(tuple(made(random, kind.item, number) for number in numbers), type=kind)
+            return n.MakeSet(tuple(make_member(random, type_.item, number) for number in numbers), type=type_)
         case _:
-            return comprehension(random, kind, name)
+            return comprehension(random, type_, name)
 
 
 def environment(random: Random) -> dict[str, Any]:
@@ -121,30 +123,30 @@ def test_set_operations_agree_with_the_interpreter(tmp_path: Path) -> None:
         both = functions(list(zip(cases, expected, strict=True)), names)
         folder = tmp_path / str(number)
         folder.mkdir()
-        text = unit_of(evolve(EMPTY, functions=tuple(both)), [f"check_{i}" for i in range(len(cases))])
-        library = compiled(text, folder, "-Wno-tautological-compare")
+        text = emit_unit(evolve(EMPTY, functions=tuple(both)), [f"check_{i}" for i in range(len(cases))])
+        library = compile_library(text, folder, "-Wno-tautological-compare")
         assert [library.check(i) for i in range(len(cases))] == [1] * len(cases)
 
 
-def c_of(case: Expr) -> list[str]:
+def generate_c(case: Expr) -> list[str]:
     """The lines of generated C for one expression."""
     program = evolve(EMPTY, functions=tuple(functions([(case, None)], environment(Random(0)))))
-    text = unit_of(program, ["check_0"])
+    text = emit_unit(program, ["check_0"])
     return text[text.index(" case_0(") :].partition("\n}")[0].splitlines()
 
 
-def chain(operator: Literal["|", "&", "-", "^"], kind: SetType, terms: int, *, widened: bool) -> Expr:
+def chain(operator: Literal["|", "&", "-", "^"], type_: SetType, terms: int, *, widened: bool) -> Expr:
     """A chain of `terms` operands joined by one operator, optionally coerced to a wider type."""
-    whole: Expr = Local("digits", type=DIGITS) if kind == DIGITS else comprehension(Random(0), kind, "x")
+    whole: Expr = Local("digits", type=DIGITS) if type_ == DIGITS else comprehension(Random(0), type_, "x")
     for number in range(terms - 1):
-        whole = n.SetOperation(operator, whole, comprehension(Random(0), kind, str(number)), type=kind)
+        whole = n.SetOperation(operator, whole, comprehension(Random(0), type_, str(number)), type=type_)
     return n.Coerce(whole, type=THREES) if widened else whole
 
 
 @pytest.mark.parametrize("operator", OPERATORS[3:])
-@pytest.mark.parametrize(("kind", "widened"), [(LEFTS, False), (LEFTS, True), (DIGITS, False), (TWOS, True)])
+@pytest.mark.parametrize(("type_", "widened"), [(LEFTS, False), (LEFTS, True), (DIGITS, False), (TWOS, True)])
 def test_code_size_is_linear_in_the_number_of_operands(
-    operator: Literal["|", "&", "-", "^"], kind: SetType, widened: bool
+    operator: Literal["|", "&", "-", "^"], type_: SetType, widened: bool
 ) -> None:
-    sizes = [len(c_of(chain(operator, kind, terms, widened=widened))) for terms in (3, 6, 9)]
+    sizes = [len(generate_c(chain(operator, type_, terms, widened=widened))) for terms in (3, 6, 9)]
     assert sizes[2] - sizes[1] == sizes[1] - sizes[0]

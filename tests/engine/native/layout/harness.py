@@ -54,12 +54,12 @@ class Escape(Exception):
     """The C code escaped, or the Python equivalent requires it to."""
 
 
-def roomiest(layouts: Layouts, kind: FiniteType) -> FiniteType:
+def roomiest(layouts: Layouts, type_: FiniteType) -> FiniteType:
     """The largest type with the same C type that can be packed."""
     shapes = layouts.shapes
-    match kind:
+    match type_:
         case IntType():
-            bits = storage_bits(kind)
+            bits = storage_bits(type_)
             return IntType(-(2 ** (bits - 1)), 2 ** (bits - 1) - 1)
         case RecordType(cls=cls, fields=fields):
             return RecordType(cls, tuple((name, roomiest(layouts, inner)) for name, inner in fields))
@@ -68,19 +68,19 @@ def roomiest(layouts: Layouts, kind: FiniteType) -> FiniteType:
         case TupleType(items=items):
             return TupleType(tuple(roomiest(layouts, item) for item in items))
         case SeqType(item=item):
-            return SeqType(roomiest(layouts, item), layouts.capacity(kind))
+            return SeqType(roomiest(layouts, item), layouts.capacity(type_))
         case SetType(item=item):
-            if shapes.representation(kind) != "array":
+            if shapes.representation(type_) != "array":
                 return SetType(item)
-            return SetType(roomiest(layouts, item), layouts.capacity(kind))
+            return SetType(roomiest(layouts, item), layouts.capacity(type_))
         case MapType(key=key, value=value):
             return MapType(key, roomiest(layouts, value))
         case BagType(item=item):
-            roomy, room = roomiest(layouts, item), layouts.capacity(kind)
+            roomy, capacity = roomiest(layouts, item), layouts.capacity(type_)
             possible = count_values(roomy)
-            return BagType(roomy, 24 if possible is not None and possible <= room else room, None)
+            return BagType(roomy, 24 if possible is not None and possible <= capacity else capacity, None)
         case _:
-            return kind
+            return type_
 
 
 @frozen
@@ -107,37 +107,37 @@ class Library:
         self._numbers = {operation: number for number, operation in enumerate(dict.fromkeys(operations))}
         functions = [self._function(operation, number) for operation, number in self._numbers.items()]
         self.text = PRELUDE + layouts.definitions() + "\n".join(functions)
-        self._library = compiled(self.text, folder)
+        self._library = compile_library(self.text, folder)
 
     def call(self, operation: Operation, *values: Any) -> Any:
         """The result of an operation; raises Escape where C escapes."""
-        given: list[int] = []
-        for kind, value in zip(operation.operands, values, strict=True):
-            given += self.words(kind, value)
+        buffer: list[int] = []
+        for type_, value in zip(operation.operands, values, strict=True):
+            buffer += self.words(type_, value)
         out = self.codec(operation.result).words
-        words, result = (ctypes.c_uint64 * max(len(given), 1))(*given), (ctypes.c_uint64 * out)()
+        words, result = (ctypes.c_uint64 * max(len(buffer), 1))(*buffer), (ctypes.c_uint64 * out)()
         if self._library[f"call_{self._numbers[operation]}"](words, result):
             raise Escape
         return self.codec(operation.result).decode(list(result))
 
-    def codec(self, kind: FiniteType) -> Codec:
+    def codec(self, type_: FiniteType) -> Codec:
         """The codec of the roomiest type."""
-        if kind not in self._codecs:
-            self._codecs[kind] = Codec(self.layouts, self.carrier(kind))
-        return self._codecs[kind]
+        if type_ not in self._codecs:
+            self._codecs[type_] = Codec(self.layouts, self.carrier(type_))
+        return self._codecs[type_]
 
-    def carrier(self, kind: FiniteType) -> FiniteType:
+    def carrier(self, type_: FiniteType) -> FiniteType:
         """The type that is used to pass values of a type to C."""
-        return NUMBER if kind == INT else roomiest(self.layouts, kind)
+        return NUMBER if type_ == INT else roomiest(self.layouts, type_)
 
-    def carries(self, kind: FiniteType, value: Any) -> bool:
+    def carries(self, type_: FiniteType, value: Any) -> bool:
         """True if a value fits the carrier type."""
-        return self.carrier(kind).fault(value) is None
+        return self.carrier(type_).fault(value) is None
 
-    def words(self, kind: FiniteType, value: Any) -> tuple[int, ...]:
+    def words(self, type_: FiniteType, value: Any) -> tuple[int, ...]:
         """Pack a value into words."""
-        words = self.codec(kind).encode(value)
-        assert words is not None, f"{value!r} is too much for {self.carrier(kind)}"
+        words = self.codec(type_).encode(value)
+        assert words is not None, f"{value!r} is too much for {self.carrier(type_)}"
         return words
 
     # -- C --
@@ -145,29 +145,29 @@ class Library:
     def _function(self, operation: Operation, number: int) -> str:
         layouts, lines, at, arguments = self.layouts, [], 0, []
         result = operation.result
-        for place, kind in enumerate(operation.operands):
-            lines.append(f"    {layouts.name(kind)} v{place};")
-            lines.append(f"    {unpacked(layouts, self.carrier(kind), f'v{place}', f'(in + {at})')}")
-            arguments.append(layouts.argument(kind, f"v{place}"))
-            at += count_words(layouts.widths.of(self.carrier(kind)))
+        for index, type_ in enumerate(operation.operands):
+            lines.append(f"    {layouts.name(type_)} v{index};")
+            lines.append(f"    {emit_unpack(layouts, self.carrier(type_), f'v{index}', f'(in + {at})')}")
+            arguments.append(layouts.argument(type_, f"v{index}"))
+            at += count_words(layouts.widths.of(self.carrier(type_)))
         if operation.name == "next":
             lines.append(walk(layouts, operation.kinds[0]))
-            made = "made"
+            variable = "made"
         elif operation.in_place:
             arguments[0] = "&v0"
             lines.append(f"    {layouts.call(operation.name, operation.kinds, *arguments)};")
-            made = "v0"
+            variable = "v0"
         elif layouts.is_scalar(result) or operation.pointer:
             star = "*" if operation.pointer else ""
             call = layouts.call(operation.name, operation.kinds, *arguments)
             lines.append(f"    {layouts.name(result)} made = {star}{call};")
-            made = "made"
+            variable = "made"
         else:
             call = layouts.call(operation.name, operation.kinds, "&made", *arguments)
             lines.append(f"    {layouts.name(result)} made;\n    {call};")
-            made = "made"
-        lines.append(f"    (void){made};")
-        lines.append(f"    {packed(layouts, self.carrier(result), made)}")
+            variable = "made"
+        lines.append(f"    (void){variable};")
+        lines.append(f"    {emit_pack(layouts, self.carrier(result), variable)}")
         body = "\n".join(lines)
         return (
             f"static void run_{number}(Worker *w, const uint64_t *in, uint64_t *out)\n"
@@ -178,62 +178,62 @@ class Library:
         )
 
 
-def walk(layouts: Layouts, kind: FiniteType) -> str:
+def walk(layouts: Layouts, type_: FiniteType) -> str:
     """C statements that count the members of a collection, giving -1 if they are out of order or repeated."""
-    assert isinstance(kind, SetType | BagType)
-    name, scalar = layouts.name(kind.item), layouts.is_scalar(kind.item)
-    order = layouts.call("order", kind.item, "before", "item")
-    passed = layouts.argument(kind, "v0")
+    assert isinstance(type_, SetType | BagType)
+    name, scalar = layouts.name(type_.item), layouts.is_scalar(type_.item)
+    order = layouts.call("order", type_.item, "before", "item")
+    passed = layouts.argument(type_, "v0")
     return f"""
     int cursor = 0;
     int64_t made = 0;
     {name if scalar else f"const {name} *"} item = 0, {"" if scalar else "*"}before = 0;
-    while (made >= 0 && {layouts.call("next", kind, passed, "&cursor", "&item")}) {{
+    while (made >= 0 && {layouts.call("next", type_, passed, "&cursor", "&item")}) {{
         if (made > 0 && {order} >= 0) made = -2;
-        if (!{layouts.call("has", kind, passed, "item")}) made = -2;
+        if (!{layouts.call("has", type_, passed, "item")}) made = -2;
         before = item;
         made++;
     }}"""
 
 
-def unpacked(layouts: Layouts, kind: FiniteType, place: str, words: str) -> str:
+def emit_unpack(layouts: Layouts, type_: FiniteType, target: str, words: str) -> str:
     """The statement that unpacks words into a variable."""
-    if layouts.is_scalar(kind):
-        return f"{place} = {emit_decode(layouts, kind, f'{words}[0]')};"
-    if layouts.widths.of(kind) <= WORD:
-        return f"{layouts.call('decode', kind, f'&{place}', f'{words}[0]')};"
-    return f"{layouts.call('unpack', kind, f'&{place}', words, '0')};"
+    if layouts.is_scalar(type_):
+        return f"{target} = {emit_decode(layouts, type_, f'{words}[0]')};"
+    if layouts.widths.of(type_) <= WORD:
+        return f"{layouts.call('decode', type_, f'&{target}', f'{words}[0]')};"
+    return f"{layouts.call('unpack', type_, f'&{target}', words, '0')};"
 
 
-def packed(layouts: Layouts, kind: FiniteType, place: str) -> str:
+def emit_pack(layouts: Layouts, type_: FiniteType, target: str) -> str:
     """The statements that pack a variable into `out`."""
-    width = layouts.widths.of(kind)
+    width = layouts.widths.of(type_)
     if width <= WORD:
-        return f"out[0] = {emit_encode(layouts, kind, place) if width else '0'};"
+        return f"out[0] = {emit_encode(layouts, type_, target) if width else '0'};"
     zero = f"for (int i = 0; i < {count_words(width)}; i++) out[i] = 0;"
-    return f"{zero}\n    {layouts.call('pack', kind, f'&{place}', 'out', '0')};"
+    return f"{zero}\n    {layouts.call('pack', type_, f'&{target}', 'out', '0')};"
 
 
-def compiled(text: str, folder: Path, *flags: str) -> ctypes.CDLL:
+def compile_library(text: str, folder: Path, *flags: str) -> ctypes.CDLL:
     """Compile and load C source, treating warnings as errors."""
     source, library = folder / "layout.c", folder / "layout.so"
     source.write_text(text)
     command = ["cc", "-std=gnu11", "-Wall", "-Wextra", "-Werror", "-O0", *flags]
-    done = subprocess.run(
+    result = subprocess.run(
         [*command, "-shared", "-fPIC", "-o", library, source], capture_output=True, text=True, check=False
     )
-    assert done.returncode == 0, done.stderr[:4000]
+    assert result.returncode == 0, result.stderr[:4000]
     return ctypes.CDLL(str(library))
 
 
-def carried(layouts: Layouts, kinds: Sequence[FiniteType]) -> list[FiniteType]:
+def packable_types(layouts: Layouts, kinds: Sequence[FiniteType]) -> list[FiniteType]:
     """The types whose `roomiest` type can be packed."""
-    found = []
-    for kind in kinds:
+    types = []
+    for type_ in kinds:
         try:
-            layouts.widths.of(roomiest(layouts, kind))
-            layouts.widths.of(kind)
+            layouts.widths.of(roomiest(layouts, type_))
+            layouts.widths.of(type_)
         except SpecError:
             continue
-        found.append(kind)
-    return found
+        types.append(type_)
+    return types

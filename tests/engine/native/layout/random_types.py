@@ -114,8 +114,8 @@ class Maker:
 
     def bag(self, deep: int) -> FiniteType:
         limits = [(2, None), (3, None), (3, 2), (0, None), (4, 1)]
-        capacity, most = self.random.choice(limits)
-        return BagType(self.kind(deep), capacity, most)
+        capacity, limit = self.random.choice(limits)
+        return BagType(self.kind(deep), capacity, limit)
 
 
 PAIR = record("Pair", NODES, IntType(0, 3))
@@ -163,7 +163,7 @@ CHOSEN: list[FiniteType] = [
 def random_kinds(seed: int, count: int) -> list[FiniteType]:
     """Generate `count` distinct random types."""
     maker = Maker(seed)
-    found: dict[FiniteType, None] = {}
-    while len(found) < count:
-        found.setdefault(maker.kind(3))
-    return list(found)
+    types: dict[FiniteType, None] = {}
+    while len(types) < count:
+        types.setdefault(maker.kind(3))
+    return list(types)

@@ -38,9 +38,9 @@ from tests.engine.native.layout.harness import (
     Escape,
     Library,
     Operation,
-    carried,
-    compiled,
-    packed,
+    compile_library,
+    emit_pack,
+    packable_types,
     roomiest,
 )
 from tests.engine.native.layout.random_types import (
@@ -101,7 +101,7 @@ PAIRS: list[tuple[FiniteType, FiniteType]] = [
 @pytest.fixture(scope="module")
 def conversions(tmp_path_factory: pytest.TempPathFactory) -> tuple[Library, list[Operation]]:
     """A library with a coercion for each pair of types."""
-    layouts = Layouts(types=[kind for pair in PAIRS for kind in pair])
+    layouts = Layouts(types=[type_ for pair in PAIRS for type_ in pair])
     operations = [Operation("coerce", pair, pair[:1], pair[1]) for pair in PAIRS]
     return Library(layouts, operations, tmp_path_factory.mktemp("conversions")), operations
 
@@ -118,7 +118,7 @@ def test_coercion_preserves_the_value_or_escapes(
     library, operations = conversions
     operation = operations[number]
     source, target = PAIRS[number]
-    values = strategy(library.carrier(source)) | strategy(bounded(source))
+    values = strategy(library.carrier(source)) | strategy(with_bounds(source))
     outcomes: set[str] = set()
 
     @settings(QUICK, max_examples=50)
@@ -138,33 +138,33 @@ def test_coercion_preserves_the_value_or_escapes(
     assert may_escape or "escapes" not in outcomes
 
 
-def bounded(kind: FiniteType) -> FiniteType:
+def with_bounds(type_: FiniteType) -> FiniteType:
     """The type with unbounded integers replaced by a small range."""
-    match kind:
+    match type_:
         case IntType(low=None):
             return IntType(-3, 4)
         case TupleType(items=items):
-            return TupleType(tuple(map(bounded, items)))
+            return TupleType(tuple(map(with_bounds, items)))
         case SeqType(item=item, limit=limit):
-            return SeqType(bounded(item), limit)
+            return SeqType(with_bounds(item), limit)
         case SetType(item=item, capacity=capacity):
-            return SetType(bounded(item), capacity)
+            return SetType(with_bounds(item), capacity)
         case BagType(item=item, capacity=capacity):
-            return BagType(bounded(item), capacity, None)
+            return BagType(with_bounds(item), capacity, None)
         case MapType(key=key, value=value):
-            return MapType(key, bounded(value))
+            return MapType(key, with_bounds(value))
         case UnionType(options=options):
-            return UnionType(tuple(map(bounded, options)))
+            return UnionType(tuple(map(with_bounds, options)))
         case RecordType(cls=cls, fields=fields):
-            return RecordType(cls, tuple((name, bounded(inner)) for name, inner in fields))
+            return RecordType(cls, tuple((name, with_bounds(inner)) for name, inner in fields))
         case _:
-            return kind
+            return type_
 
 
 def test_c_literals_equal_the_python_values(tmp_path: Path) -> None:
     """This includes values beyond the declared bounds."""
     layouts = Layouts(types=[*CHOSEN, *random_kinds(3, 30)])
-    kinds = [k for k in carried(layouts, [*CHOSEN, *random_kinds(3, 30)]) if not strategy(k).is_empty]
+    kinds = [k for k in packable_types(layouts, [*CHOSEN, *random_kinds(3, 30)]) if not strategy(k).is_empty]
     examples: list[tuple[FiniteType, Any]] = []
 
     @settings(QUICK, max_examples=200)
@@ -175,16 +175,16 @@ def test_c_literals_equal_the_python_values(tmp_path: Path) -> None:
 
     draw()
     functions = []
-    for number, (kind, value) in enumerate(examples):
-        name, carrier = layouts.name(kind), roomiest(layouts, kind)
+    for number, (type_, value) in enumerate(examples):
+        name, carrier = layouts.name(type_), roomiest(layouts, type_)
         functions.append(
             f"void literal_{number}(uint64_t *out)\n"
-            f"{{\n    static const {name} value = {layouts.literal(kind, value)};\n    (void)value;\n"
-            f"    {packed(layouts, carrier, 'value')}\n}}\n"
+            f"{{\n    static const {name} value = {layouts.literal(type_, value)};\n    (void)value;\n"
+            f"    {emit_pack(layouts, carrier, 'value')}\n}}\n"
         )
-    loaded = compiled(PRELUDE + layouts.definitions() + "\n".join(functions), tmp_path)
-    for number, (kind, value) in enumerate(examples):
-        codec = Codec(layouts, roomiest(layouts, kind))
+    loaded = compile_library(PRELUDE + layouts.definitions() + "\n".join(functions), tmp_path)
+    for number, (type_, value) in enumerate(examples):
+        codec = Codec(layouts, roomiest(layouts, type_))
         out = (ctypes.c_uint64 * codec.words)()
         loaded[f"literal_{number}"](out)
         assert codec.decode(list(out)) == value
@@ -222,7 +222,7 @@ def test_capacities_exceed_the_declared_limits() -> None:
         BagType(NODES, 1, None),
         BagType(INT, None, 1),
     ]
-    assert [layouts.capacity(kind) for kind in rooms] == [13, 16, 11, 3, 32]
+    assert [layouts.capacity(type_) for type_ in rooms] == [13, 16, 11, 3, 32]
 
 
 def test_integer_storage_has_headroom_beyond_the_bounds() -> None:
@@ -252,14 +252,14 @@ def test_reserved_c_names_are_avoided(tmp_path: Path) -> None:
     other = record("Same", BoolType())
     same = record("Same", NODES)
     layouts = Layouts(types=[worker, int_record, same, other])
-    assert [layouts.name(kind) for kind in (worker, int_record, other, same)] == [
+    assert [layouts.name(type_) for type_ in (worker, int_record, other, same)] == [
         "Worker_2", "int_", "Same", "Same_2",
     ]  # fmt: skip
     assert layouts.constant(EnumType(Clock), Clock.REALTIME) == "CLOCK_REALTIME_"
     assert layouts.constant(COLOURS, Colour.RED) == "COLOUR_RED"
     assert layouts.field(worker, "default") == "default_"
     headers = "".join(f"#include <{h}.h>\n" for h in ("signal", "time", "unistd", "fcntl", "sys/mman"))
-    compiled(headers + PRELUDE + layouts.definitions(), tmp_path)
+    compile_library(headers + PRELUDE + layouts.definitions(), tmp_path)
 
 
 def test_a_union_is_named_after_its_options_unless_the_name_is_too_long() -> None:
@@ -291,13 +291,13 @@ def test_definitions_are_emitted_once_and_on_demand() -> None:
 
 def test_equal_constants_of_different_options_are_formatted_differently() -> None:
     """Literals are cached, and `(True,) == (1,)`."""
-    kind = TupleType((UnionType((BoolType(), SMALL)),))
-    layouts = Layouts(types=[kind])
-    assert layouts.literal(kind, (True,)) != layouts.literal(kind, (1,))
+    type_ = TupleType((UnionType((BoolType(), SMALL)),))
+    layouts = Layouts(types=[type_])
+    assert layouts.literal(type_, (True,)) != layouts.literal(type_, (1,))
 
 
 def test_cached_literals_survive_the_reuse_of_addresses() -> None:
     """Each tuple is garbage before the next one is made."""
-    kind = TupleType((SMALL,))
-    layouts = Layouts(types=[kind])
-    assert [layouts.literal(kind, (n,)) for n in range(3)] == ["{ 0 }", "{ 1 }", "{ 2 }"]
+    type_ = TupleType((SMALL,))
+    layouts = Layouts(types=[type_])
+    assert [layouts.literal(type_, (n,)) for n in range(3)] == ["{ 0 }", "{ 1 }", "{ 2 }"]

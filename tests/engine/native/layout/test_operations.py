@@ -18,7 +18,7 @@ from checker.lang.type_parts import all_parts
 from checker.lang.types import BagType, FiniteType, IntType, MapType, SeqType, SetType, UnionType
 from checker.lang.values import Bag
 from checker.pytest_support.strategies import strategy
-from tests.engine.native.layout.harness import BOOL, INT, Escape, Library, Operation, carried
+from tests.engine.native.layout.harness import BOOL, INT, Escape, Library, Operation, packable_types
 from tests.engine.native.layout.random_types import CHOSEN, LARGE, MESSAGE, random_kinds
 
 Model = Callable[..., Any]
@@ -28,13 +28,13 @@ Case = tuple[Operation, Model]
 @pytest.fixture(scope="module")
 def library(tmp_path_factory: pytest.TempPathFactory) -> tuple[Library, dict[str, list[Case]]]:
     """A C library of all operations on all types, and their Python equivalents by name."""
-    return built([*CHOSEN, *random_kinds(1, 8)], tmp_path_factory.mktemp("layout"))
+    return build_library([*CHOSEN, *random_kinds(1, 8)], tmp_path_factory.mktemp("layout"))
 
 
-def built(kinds: list[FiniteType], folder: Path) -> tuple[Library, dict[str, list[Case]]]:
+def build_library(kinds: list[FiniteType], folder: Path) -> tuple[Library, dict[str, list[Case]]]:
     layouts = Layouts(types=kinds)
-    parts = list(dict.fromkeys(part for kind in carried(layouts, kinds) for part in all_parts(kind)))
-    rows = [case for kind in carried(layouts, parts) for case in cases(layouts, kind)]
+    parts = list(dict.fromkeys(part for type_ in packable_types(layouts, kinds) for part in all_parts(type_)))
+    rows = [case for type_ in packable_types(layouts, parts) for case in cases(layouts, type_)]
     by_name: dict[str, list[Case]] = {}
     for operation, model in rows:
         by_name.setdefault(operation.name, []).append((operation, model))
@@ -44,58 +44,66 @@ def built(kinds: list[FiniteType], folder: Path) -> tuple[Library, dict[str, lis
 # -- expected results, in Python ------------------------------------------------------------------
 
 
-def cases(layouts: Layouts, kind: FiniteType) -> Iterator[Case]:
+def cases(layouts: Layouts, type_: FiniteType) -> Iterator[Case]:
     """Every operation on a type, paired with its Python equivalent."""
-    key = canonical_key(kind)
-    yield Operation("equal", (kind,), (kind, kind), BOOL), lambda a, b: a == b
-    yield Operation("order", (kind,), (kind, kind), INT), lambda a, b: (key(a) > key(b)) - (key(a) < key(b))
-    if count_values(kind) is not None:
-        values = list(universe(kind))
-        yield Operation("rank", (kind,), (kind,), INT), lambda v: values.index(v) if v in values else -1
+    key = canonical_key(type_)
+    yield Operation("equal", (type_,), (type_, type_), BOOL), lambda a, b: a == b
+    yield (
+        Operation("order", (type_,), (type_, type_), INT),
+        lambda a, b: (key(a) > key(b)) - (key(a) < key(b)),
+    )
+    if count_values(type_) is not None:
+        values = list(universe(type_))
+        yield Operation("rank", (type_,), (type_,), INT), lambda v: values.index(v) if v in values else -1
         if values:
-            pointer = not layouts.is_scalar(kind)
-            yield Operation("unrank", (kind,), (INT,), kind, pointer=pointer), lambda rank: values[rank]
-    rows = {SetType: of_sets, SeqType: of_sequences, MapType: of_maps, BagType: of_bags}
-    rows |= {UnionType: of_unions, IntType: of_integers}
-    if type(kind) in rows:
-        yield from rows[type(kind)](layouts, kind)
+            pointer = not layouts.is_scalar(type_)
+            yield Operation("unrank", (type_,), (INT,), type_, pointer=pointer), lambda rank: values[rank]
+    rows = {
+        SetType: set_operations,
+        SeqType: sequence_operations,
+        MapType: map_operations,
+        BagType: bag_operations,
+    }
+    rows |= {UnionType: union_operations, IntType: integer_operations}
+    if type(type_) in rows:
+        yield from rows[type(type_)](layouts, type_)
 
 
-def guarded(layouts: Layouts, kind: Any, model: Model) -> Model:
+def guard_capacity(layouts: Layouts, type_: Any, model: Model) -> Model:
     """Wrap an operation so that it escapes if the result exceeds the C capacity."""
 
     def run(*values: Any) -> Any:
         result = model(*values)
-        if isinstance(kind, SetType) and layouts.representation(kind) != "array":
-            if any(kind.item.fault(item) is not None for item in result):
+        if isinstance(type_, SetType) and layouts.representation(type_) != "array":
+            if any(type_.item.fault(item) is not None for item in result):
                 raise Escape
-        elif len(result) > layouts.capacity(kind):
+        elif len(result) > layouts.capacity(type_):
             raise Escape
         return result
 
     return run
 
 
-def of_sets(layouts: Layouts, kind: SetType) -> Iterator[Case]:
+def set_operations(layouts: Layouts, type_: SetType) -> Iterator[Case]:
     def fits(model: Model) -> Model:
-        return guarded(layouts, kind, model)
+        return guard_capacity(layouts, type_, model)
 
-    item, two = kind.item, (kind, kind)
-    yield Operation("has", (kind,), (kind, item), BOOL), lambda a, x: x in a
-    yield Operation("add", (kind,), (kind, item), kind, True), fits(lambda a, x: a | {x})
-    yield Operation("remove", (kind,), (kind, item), kind, True), lambda a, x: a - {x}
-    yield Operation("size", (kind,), (kind,), INT), len
-    yield Operation("empty", (kind,), (), kind), frozenset
-    yield Operation("union", (kind,), two, kind), fits(lambda a, b: a | b)
-    yield Operation("intersection", (kind,), two, kind), lambda a, b: a & b
-    yield Operation("difference", (kind,), two, kind), lambda a, b: a - b
-    yield Operation("symmetric", (kind,), two, kind), fits(lambda a, b: a ^ b)
-    yield Operation("subset", (kind,), two, BOOL), lambda a, b: a <= b
-    yield Operation("next", (kind,), (kind,), INT), len
-    if layouts.representation(kind) == "array":
-        yield Operation("every", (kind,), (), kind), escapes
+    item, two = type_.item, (type_, type_)
+    yield Operation("has", (type_,), (type_, item), BOOL), lambda a, x: x in a
+    yield Operation("add", (type_,), (type_, item), type_, True), fits(lambda a, x: a | {x})
+    yield Operation("remove", (type_,), (type_, item), type_, True), lambda a, x: a - {x}
+    yield Operation("size", (type_,), (type_,), INT), len
+    yield Operation("empty", (type_,), (), type_), frozenset
+    yield Operation("union", (type_,), two, type_), fits(lambda a, b: a | b)
+    yield Operation("intersection", (type_,), two, type_), lambda a, b: a & b
+    yield Operation("difference", (type_,), two, type_), lambda a, b: a - b
+    yield Operation("symmetric", (type_,), two, type_), fits(lambda a, b: a ^ b)
+    yield Operation("subset", (type_,), two, BOOL), lambda a, b: a <= b
+    yield Operation("next", (type_,), (type_,), INT), len
+    if layouts.representation(type_) == "array":
+        yield Operation("every", (type_,), (), type_), escapes
     else:
-        yield Operation("every", (kind,), (), kind), lambda: frozenset(universe(kind.item))
+        yield Operation("every", (type_,), (), type_), lambda: frozenset(universe(type_.item))
 
 
 def escapes(*values: Any) -> Any:
@@ -103,16 +111,16 @@ def escapes(*values: Any) -> Any:
     raise Escape
 
 
-def of_sequences(layouts: Layouts, kind: SeqType) -> Iterator[Case]:
+def sequence_operations(layouts: Layouts, type_: SeqType) -> Iterator[Case]:
     def fits(model: Model) -> Model:
-        return guarded(layouts, kind, model)
+        return guard_capacity(layouts, type_, model)
 
-    item = kind.item
-    yield Operation("has", (kind,), (kind, item), BOOL), lambda a, x: x in a
-    yield Operation("append", (kind,), (kind, item), kind, True), fits(lambda a, x: (*a, x))
-    yield Operation("empty", (kind,), (), kind), tuple
-    yield Operation("slice", (kind,), (kind, INT, INT), kind), lambda a, low, high: a[low:high]
-    yield Operation("at", (kind,), (kind, INT), item, pointer=True), at
+    item = type_.item
+    yield Operation("has", (type_,), (type_, item), BOOL), lambda a, x: x in a
+    yield Operation("append", (type_,), (type_, item), type_, True), fits(lambda a, x: (*a, x))
+    yield Operation("empty", (type_,), (), type_), tuple
+    yield Operation("slice", (type_,), (type_, INT, INT), type_), lambda a, low, high: a[low:high]
+    yield Operation("at", (type_,), (type_, INT), item, pointer=True), at
 
 
 def at(sequence: Any, index: int) -> Any:
@@ -123,39 +131,39 @@ def at(sequence: Any, index: int) -> Any:
         raise Escape from None
 
 
-def of_maps(layouts: Layouts, kind: MapType) -> Iterator[Case]:
-    keys = list(universe(kind.key))
+def map_operations(layouts: Layouts, type_: MapType) -> Iterator[Case]:
+    keys = list(universe(type_.key))
 
     def slot(key: Any) -> int:
         if key not in keys:
             raise Escape
         return keys.index(key)
 
-    yield Operation("has", (kind,), (kind, kind.key), BOOL), lambda a, x: x in a
-    yield Operation("slot", (kind,), (kind.key,), INT), slot
+    yield Operation("has", (type_,), (type_, type_.key), BOOL), lambda a, x: x in a
+    yield Operation("slot", (type_,), (type_.key,), INT), slot
 
 
-def of_bags(layouts: Layouts, kind: BagType) -> Iterator[Case]:
+def bag_operations(layouts: Layouts, type_: BagType) -> Iterator[Case]:
     def fits(model: Model) -> Model:
-        return guarded(layouts, kind, model)
+        return guard_capacity(layouts, type_, model)
 
-    item = kind.item
-    yield Operation("has", (kind,), (kind, item), BOOL), lambda a, x: x in a
-    yield Operation("count", (kind,), (kind, item), INT), lambda a, x: a[x]
-    yield Operation("put", (kind,), (kind, item, INT), kind, True), fits(attempted(Bag.add))
-    yield Operation("take", (kind,), (kind, item, INT), kind, True), attempted(Bag.remove)
-    yield Operation("empty", (kind,), (), kind), Bag
-    yield Operation("plus", (kind,), (kind, kind), kind), fits(lambda a, b: a + b)
-    yield Operation("minus", (kind,), (kind, kind), kind), lambda a, b: a - b
-    yield Operation("included", (kind,), (kind, kind), BOOL), lambda a, b: a <= b
-    yield Operation("total", (kind,), (kind,), INT), Bag.total
-    yield Operation("next", (kind,), (kind,), INT), len
+    item = type_.item
+    yield Operation("has", (type_,), (type_, item), BOOL), lambda a, x: x in a
+    yield Operation("count", (type_,), (type_, item), INT), lambda a, x: a[x]
+    yield Operation("put", (type_,), (type_, item, INT), type_, True), fits(guard_bag_update(Bag.add))
+    yield Operation("take", (type_,), (type_, item, INT), type_, True), guard_bag_update(Bag.remove)
+    yield Operation("empty", (type_,), (), type_), Bag
+    yield Operation("plus", (type_,), (type_, type_), type_), fits(lambda a, b: a + b)
+    yield Operation("minus", (type_,), (type_, type_), type_), lambda a, b: a - b
+    yield Operation("included", (type_,), (type_, type_), BOOL), lambda a, b: a <= b
+    yield Operation("total", (type_,), (type_,), INT), Bag.total
+    yield Operation("next", (type_,), (type_,), INT), len
     members = SetType(item)
     if layouts.representation(members) != "array":
-        yield Operation("support", (kind,), (kind,), members), guarded(layouts, members, Bag.support)
+        yield Operation("support", (type_,), (type_,), members), guard_capacity(layouts, members, Bag.support)
 
 
-def attempted(change: Callable[..., Any]) -> Model:
+def guard_bag_update(change: Callable[..., Any]) -> Model:
     """Wrap a bag update so that it escapes if Python raises or the count is negative."""
 
     def run(bag: Any, item: Any, copies: int) -> Any:
@@ -170,11 +178,11 @@ def attempted(change: Callable[..., Any]) -> Model:
     return run
 
 
-def of_unions(layouts: Layouts, kind: UnionType) -> Iterator[Case]:
-    for place, option in enumerate(canonical_options(kind)):
+def union_operations(layouts: Layouts, type_: UnionType) -> Iterator[Case]:
+    for index, option in enumerate(canonical_options(type_)):
 
-        def is_option(value: Any, place: int = place) -> bool:
-            return option_index(kind, value) == place
+        def is_option(value: Any, position: int = index) -> bool:
+            return option_index(type_, value) == position
 
         def as_option(value: Any, test: Model = is_option) -> Any:
             if not test(value):
@@ -182,27 +190,27 @@ def of_unions(layouts: Layouts, kind: UnionType) -> Iterator[Case]:
             return value
 
         pointer = not layouts.is_scalar(option)
-        yield Operation("is", (kind, option), (kind,), BOOL), is_option
-        yield Operation("as", (kind, option), (kind,), option, pointer=pointer), as_option
-        yield Operation("coerce", (option, kind), (option,), kind), lambda value: value
+        yield Operation("is", (type_, option), (type_,), BOOL), is_option
+        yield Operation("as", (type_, option), (type_,), option, pointer=pointer), as_option
+        yield Operation("coerce", (option, type_), (option,), type_), lambda value: value
 
 
-def of_integers(layouts: Layouts, kind: IntType) -> Iterator[Case]:
+def integer_operations(layouts: Layouts, type_: IntType) -> Iterator[Case]:
     def narrow(value: int) -> int:
-        if not -(2 ** (storage_bits(kind) - 1)) <= value < 2 ** (storage_bits(kind) - 1):
+        if not -(2 ** (storage_bits(type_) - 1)) <= value < 2 ** (storage_bits(type_) - 1):
             raise Escape
         return value
 
-    yield Operation("narrow", (kind,), (INT,), kind), narrow
+    yield Operation("narrow", (type_,), (INT,), type_), narrow
 
 
 # -- comparison with C ----------------------------------------------------------------------------
 
 
-def operand(library: Library, operation: Operation, place: int) -> st.SearchStrategy[Any]:
+def operand(library: Library, operation: Operation, index: int) -> st.SearchStrategy[Any]:
     """A strategy for an operand: values within its type, near its bounds, or anything that C can hold."""
-    kind = operation.operands[place]
-    if kind == INT:
+    type_ = operation.operands[index]
+    if type_ == INT:
         if operation.name == "unrank":
             return st.integers(0, len(universe(operation.kinds[0])) - 1)
         return (
@@ -210,9 +218,9 @@ def operand(library: Library, operation: Operation, place: int) -> st.SearchStra
             if operation.name in WIDE
             else st.integers(-4, 12)
         )
-    key = library, kind
+    key = library, type_
     if key not in STRATEGIES:
-        STRATEGIES[key] = strategy(kind) | strategy(library.carrier(kind))
+        STRATEGIES[key] = strategy(type_) | strategy(library.carrier(type_))
     return STRATEGIES[key]
 
 
@@ -285,20 +293,20 @@ def outcome(run: Model, *values: Any) -> Any:
 BRIM = [("add", SetType(LARGE, 3)), ("put", BagType(LARGE, 3, 2)), ("append", SeqType(MESSAGE, 2))]
 
 
-@pytest.mark.parametrize(("name", "kind"), BRIM)
+@pytest.mark.parametrize(("name", "type_"), BRIM)
 def test_a_collection_fills_to_its_capacity_and_then_escapes(
-    library: tuple[Library, dict[str, list[Case]]], name: str, kind: Any
+    library: tuple[Library, dict[str, list[Case]]], name: str, type_: Any
 ) -> None:
-    operation, model = next(row for row in library[1][name] if row[0].kinds == (kind,))
-    room = library[0].layouts.capacity(kind)
+    operation, model = next(row for row in library[1][name] if row[0].kinds == (type_,))
+    capacity = library[0].layouts.capacity(type_)
     held, copies = {"add": frozenset(), "put": Bag(), "append": ()}[name], [1] if name == "put" else []
-    for item in list(islice(kind.item.members(), room + 1)):
-        full = len(held) == room
+    for item in list(islice(type_.item.members(), capacity + 1)):
+        full = len(held) == capacity
         expected = outcome(model, held, item, *copies)
         assert (expected == "escaped") == full
-        assert outcome(lambda *given: library[0].call(operation, *given), held, item, *copies) == expected
+        assert outcome(lambda *args: library[0].call(operation, *args), held, item, *copies) == expected
         held = held if full else expected
-    assert len(held) == room
+    assert len(held) == capacity
 
 
 def test_every_operation_is_tested(library: tuple[Library, dict[str, list[Case]]]) -> None:

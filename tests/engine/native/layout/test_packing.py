@@ -35,7 +35,14 @@ from checker.pytest_support.strategies import strategy
 from specs.consensus.paxos import Paxos, Voting
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.engine.native.layout.harness import PRELUDE, carried, compiled, packed, roomiest, unpacked
+from tests.engine.native.layout.harness import (
+    PRELUDE,
+    compile_library,
+    emit_pack,
+    emit_unpack,
+    packable_types,
+    roomiest,
+)
 from tests.engine.native.layout.random_types import CHOSEN, LARGE, MESSAGE, NODES, random_kinds, record
 
 QUICK = settings(
@@ -52,42 +59,42 @@ class Packing:
 
     def __init__(self, kinds: list[FiniteType], folder: Path) -> None:
         self.layouts = Layouts(types=kinds)
-        self.kinds = [kind for kind in carried(self.layouts, kinds) if isinstance(kind, RecordType)]
-        self.near = {kind: near(self.layouts, kind) for kind in self.kinds}
+        self.kinds = [type_ for type_ in packable_types(self.layouts, kinds) if isinstance(type_, RecordType)]
+        self.near = {type_: near(self.layouts, type_) for type_ in self.kinds}
         self.codecs = {k: Codec(self.layouts, k) for k in [*self.kinds, *self.near.values()]}
-        functions = [self._functions(number, kind) for number, kind in enumerate(self.kinds)]
-        self.library = compiled(PRELUDE + self.layouts.definitions() + "\n".join(functions), folder)
+        functions = [self._functions(number, type_) for number, type_ in enumerate(self.kinds)]
+        self.library = compile_library(PRELUDE + self.layouts.definitions() + "\n".join(functions), folder)
 
-    def again(self, kind: RecordType, words: tuple[int, ...]) -> tuple[int, ...]:
+    def again(self, type_: RecordType, words: tuple[int, ...]) -> tuple[int, ...]:
         """Unpack and repack words in C."""
         out = (ctypes.c_uint64 * len(words))()
-        self.library[f"again_{self.kinds.index(kind)}"]((ctypes.c_uint64 * len(words))(*words), out)
+        self.library[f"again_{self.kinds.index(type_)}"]((ctypes.c_uint64 * len(words))(*words), out)
         return tuple(out)
 
-    def bound(self, kind: RecordType, value: Any) -> str | None:
+    def bound(self, type_: RecordType, value: Any) -> str | None:
         """The first bound that a value exceeds, according to C."""
-        words = self.codecs[self.near[kind]].encode(value)
+        words = self.codecs[self.near[type_]].encode(value)
         assert words is not None
-        number = self.library[f"bound_{self.kinds.index(kind)}"]((ctypes.c_uint64 * len(words))(*words))
-        return str(list_bound_sites(self.layouts, kind)[number - 1]) if number else None
+        number = self.library[f"bound_{self.kinds.index(type_)}"]((ctypes.c_uint64 * len(words))(*words))
+        return str(list_bound_sites(self.layouts, type_)[number - 1]) if number else None
 
-    def _functions(self, number: int, kind: RecordType) -> str:
-        layouts, wide = self.layouts, self.near[kind]
-        bound = layouts.call("bound", kind, "&value") if list_bound_sites(layouts, kind) else "0"
-        name = layouts.name(kind)
+    def _functions(self, number: int, type_: RecordType) -> str:
+        layouts, wide = self.layouts, self.near[type_]
+        bound = layouts.call("bound", type_, "&value") if list_bound_sites(layouts, type_) else "0"
+        name = layouts.name(type_)
         return (
             f"void again_{number}(const uint64_t *in, uint64_t *out)\n"
-            f"{{\n    (void)in;\n    {name} value;\n    {unpacked(layouts, kind, 'value', 'in')}\n"
-            f"    {packed(layouts, kind, 'value')}\n}}\n"
+            f"{{\n    (void)in;\n    {name} value;\n    {emit_unpack(layouts, type_, 'value', 'in')}\n"
+            f"    {emit_pack(layouts, type_, 'value')}\n}}\n"
             f"int bound_{number}(const uint64_t *in)\n"
-            f"{{\n    (void)in;\n    {name} value;\n    {unpacked(layouts, wide, 'value', 'in')}\n"
+            f"{{\n    (void)in;\n    {name} value;\n    {emit_unpack(layouts, wide, 'value', 'in')}\n"
             f"    (void)value;\n    return {bound};\n}}\n"
         )
 
 
-def near(layouts: Layouts, kind: FiniteType) -> FiniteType:
+def near(layouts: Layouts, type_: FiniteType) -> FiniteType:
     """The type with slightly wider bounds but the same C type."""
-    match kind:
+    match type_:
         case IntType(low=int(low), high=int(high)):
             return IntType(max(low - 1, -(2**63)), min(high + 1, 2**63 - 1))
         case RecordType(cls=cls, fields=fields):
@@ -97,21 +104,21 @@ def near(layouts: Layouts, kind: FiniteType) -> FiniteType:
         case TupleType(items=items):
             return TupleType(tuple(near(layouts, item) for item in items))
         case SeqType(item=item, limit=int(limit)):
-            return SeqType(near(layouts, item), min(limit + 1, layouts.capacity(kind)))
+            return SeqType(near(layouts, item), min(limit + 1, layouts.capacity(type_)))
         case SetType(item=item, capacity=capacity):
-            more = None if capacity is None else capacity + 1
-            if layouts.representation(kind) != "array":
-                return SetType(item, more)
-            return SetType(near(layouts, item), more and min(more, layouts.capacity(kind)))
+            too_many = None if capacity is None else capacity + 1
+            if layouts.representation(type_) != "array":
+                return SetType(item, too_many)
+            return SetType(near(layouts, item), too_many and min(too_many, layouts.capacity(type_)))
         case MapType(key=key, value=value):
             return MapType(key, near(layouts, value))
         case BagType(item=item, capacity=None, max_count=int(most)):
             return BagType(item, None, most + 1)
         case BagType(item=item, capacity=int(capacity), max_count=most):
-            room = min(capacity + 1, layouts.capacity(kind))
-            return BagType(near(layouts, item), room, None if most is None else most + 1)
+            size = min(capacity + 1, layouts.capacity(type_))
+            return BagType(near(layouts, item), size, None if most is None else most + 1)
         case _:
-            return kind
+            return type_
 
 
 EDGES = [
@@ -126,15 +133,15 @@ EDGES = [
 @pytest.fixture(scope="module")
 def packing(tmp_path_factory: pytest.TempPathFactory) -> Packing:
     """A packing library for the edge cases, and for one-field records around chosen and random types."""
-    kinds = [record(f"Around{n}", kind) for n, kind in enumerate([*CHOSEN, *random_kinds(2, 40)])]
+    kinds = [record(f"Around{n}", type_) for n, type_ in enumerate([*CHOSEN, *random_kinds(2, 40)])]
     return Packing([*EDGES, *kinds], tmp_path_factory.mktemp("packing"))
 
 
 def drawn(data: st.DataObject, packing: Packing, *, beyond: bool) -> tuple[RecordType, Any]:
     """Draw a type and a value of it. With `beyond`, the value may slightly exceed the bounds."""
-    kind = data.draw(st.sampled_from(packing.kinds))
-    values = strategy(packing.near[kind] if beyond else kind)
-    return kind, None if values.is_empty else data.draw(values)
+    type_ = data.draw(st.sampled_from(packing.kinds))
+    values = strategy(packing.near[type_] if beyond else type_)
+    return type_, None if values.is_empty else data.draw(values)
 
 
 def test_packing_round_trips_in_python_and_in_c(packing: Packing) -> None:
@@ -197,12 +204,12 @@ def test_bounds_are_checked_in_order(
     packing: Packing, name: str, fields: tuple[Any, ...], expected: str | None
 ) -> None:
     """Members are checked before sizes, sizes before copies, and fields in declaration order."""
-    kind = next(kind for kind in EDGES if kind.cls.__name__ == name)
-    assert packing.bound(kind, kind.cls(*fields)) == expected
+    type_ = next(value_type for value_type in EDGES if value_type.cls.__name__ == name)
+    assert packing.bound(type_, type_.cls(*fields)) == expected
 
 
 def test_no_edge_case_is_skipped_as_too_large(packing: Packing) -> None:
-    assert [kind for kind in EDGES if kind not in packing.kinds] == []
+    assert [type_ for type_ in EDGES if type_ not in packing.kinds] == []
     assert len(packing.kinds) > 70
 
 
@@ -219,20 +226,20 @@ SPECS = [
 @pytest.mark.parametrize(("model", "bits"), SPECS, ids=lambda value: type(value).__name__)
 def test_spec_states_round_trip_through_c(model: Model[Any], bits: int, tmp_path: Path) -> None:
     """`state_pack` and `state_unpack` compile without a warning, and agree with Python."""
-    kind = declare(model).state
-    layouts = Layouts(types=[kind])
-    layouts.names.claim(("type", layouts.shape(kind)), "State")
-    state = build_packed_state(layouts, kind)
+    type_ = declare(model).state
+    layouts = Layouts(types=[type_])
+    layouts.names.claim(("type", layouts.shape(type_)), "State")
+    state = build_packed_state(layouts, type_)
     exported = (
         "int again(const uint64_t *in, uint64_t *out)\n"
         "{\n    State s;\n    state_unpack(in, &s);\n    return state_pack(&s, out);\n}\n"
     )
-    library = compiled(PRELUDE + layouts.definitions() + state.text + exported, tmp_path, "-O2")
-    codec = Codec(layouts, kind)
+    library = compile_library(PRELUDE + layouts.definitions() + state.text + exported, tmp_path, "-O2")
+    codec = Codec(layouts, type_)
     assert (state.bits, state.words) == (bits, -(-bits // 64))
 
     @settings(QUICK, max_examples=40)
-    @given(strategy(kind))
+    @given(strategy(type_))
     def check(value: Any) -> None:
         words = codec.encode(value)
         assert words is not None
@@ -246,23 +253,23 @@ def test_spec_states_round_trip_through_c(model: Model[Any], bits: int, tmp_path
 
 def test_bounds_with_one_text_have_one_number(tmp_path: Path) -> None:
     """The reference engine counts bounds by their text, so two fields with the same text are one bound."""
-    kind = record("State", TupleType((IntType(0, 2), IntType(0, 2))), IntType(0, 5))
-    layouts = Layouts(types=[kind])
-    layouts.names.claim(("type", layouts.shape(kind)), "State")
-    state = build_packed_state(layouts, kind)
+    type_ = record("State", TupleType((IntType(0, 2), IntType(0, 2))), IntType(0, 5))
+    layouts = Layouts(types=[type_])
+    layouts.names.claim(("type", layouts.shape(type_)), "State")
+    state = build_packed_state(layouts, type_)
     assert state.bounds == ("field_0[]: 0..2", "field_1: 0..5")
     exported = (
         "int bound(int a, int b, int c)\n"
         "{\n    State s = { .field_0 = { a, b }, .field_1 = c };\n    uint64_t words[1];\n"
         "    return state_pack(&s, words);\n}\n"
     )
-    library = compiled(PRELUDE + layouts.definitions() + state.text + exported, tmp_path)
-    numbers = [library.bound(*given) for given in [(0, 2, 5), (3, 0, 0), (0, 3, 0), (2, 0, 6), (3, 3, 9)]]
+    library = compile_library(PRELUDE + layouts.definitions() + state.text + exported, tmp_path)
+    numbers = [library.bound(*values) for values in [(0, 2, 5), (3, 0, 0), (0, 3, 0), (2, 0, 6), (3, 3, 9)]]
     assert numbers == [0, 1, 1, 2, 1]
 
 
 @pytest.mark.parametrize(
-    ("kind", "what"),
+    ("type_", "description"),
     [
         (SetType(TupleType((IntType(0, 99), IntType(0, 99)))), "has no capacity"),
         (IntType(None, 3), "has no bounds"),
@@ -271,29 +278,29 @@ def test_bounds_with_one_text_have_one_number(tmp_path: Path) -> None:
         (MapType(IntType(0, 5000), NODES), "more than 4096 keys"),
     ],
 )
-def test_a_type_that_is_too_large_is_refused(kind: FiniteType, what: str) -> None:
+def test_a_type_that_is_too_large_is_refused(type_: FiniteType, description: str) -> None:
     """The message names the type and the reason."""
     with pytest.raises(SpecError) as caught:
-        Layouts(types=[kind]).widths.of(kind)
+        Layouts(types=[type_]).widths.of(type_)
     assert caught.value.problem.code == "native/too-large"
-    assert str(kind) in caught.value.problem.what
-    assert what in caught.value.problem.what
+    assert str(type_) in caught.value.problem.what
+    assert description in caught.value.problem.what
 
 
 def test_a_large_universe_without_a_capacity_is_a_bit_set_in_a_state() -> None:
     """A set without a capacity takes one bit per possible member, and so do other sets over that universe."""
-    kind = SetType(IntType(0, 999))
-    assert Layouts(types=[kind]).widths.of(kind) == 1000
-    assert Layouts(types=[kind]).representation(SetType(IntType(0, 999), 3)) == "words"
-    assert Layouts(types=[SetType(IntType(0, 999), 3)]).representation(kind) == "array"
+    type_ = SetType(IntType(0, 999))
+    assert Layouts(types=[type_]).widths.of(type_) == 1000
+    assert Layouts(types=[type_]).representation(SetType(IntType(0, 999), 3)) == "words"
+    assert Layouts(types=[SetType(IntType(0, 999), 3)]).representation(type_) == "array"
 
 
 def test_a_set_uses_the_smaller_of_two_encodings() -> None:
     """A set with a capacity is packed as a list of ranks if that is smaller than a bit set."""
     widths = {
-        capacity: Layouts(types=[kind]).widths.of(kind)
+        capacity: Layouts(types=[type_]).widths.of(type_)
         for capacity in (None, 2, 40)
-        for kind in [SetType(IntType(0, 99), capacity)]
+        for type_ in [SetType(IntType(0, 99), capacity)]
     }
     assert widths == {None: 100, 2: 2 + 2 * 7, 40: 100}
     assert list(all_parts(SetType(NODES))) == [SetType(NODES), NODES]

@@ -22,14 +22,14 @@ class LocalPool:
     def call(self, method: str, arguments: Sequence[tuple[Any, ...]], **options: Any) -> list[Any]:
         """Call a method on each worker in turn, with its own arguments."""
         return [
-            getattr(worker, method)(*given, **options)
-            for worker, given in zip(self._workers, arguments, strict=True)
+            getattr(worker, method)(*args, **options)
+            for worker, args in zip(self._workers, arguments, strict=True)
         ]
 
     def batches(self) -> list[list[Any]]:
         """Return the batches of successors that are addressed to each worker."""
-        found = [worker.collect() for worker in self._workers]
-        return [list(column) for column in zip(*found, strict=True)]
+        results = [worker.collect() for worker in self._workers]
+        return [list(column) for column in zip(*results, strict=True)]
 
     def close(self) -> None:
         """Drop the workers."""

@@ -45,10 +45,10 @@ class SlowDisk:
 
 @pytest.fixture
 def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    made = SlowDisk(tmp_path, monkeypatch)
-    yield made
-    made.ready.set()
-    made.files.close()
+    disk = SlowDisk(tmp_path, monkeypatch)
+    yield disk
+    disk.ready.set()
+    disk.files.close()
 
 
 def test_the_search_continues_while_a_snapshot_is_written(disk: SlowDisk) -> None:

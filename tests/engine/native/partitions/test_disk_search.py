@@ -45,7 +45,7 @@ def native(model: Model[Any], **options: Any) -> Result:
     return check(model, engine="native", temporal=False, **options)
 
 
-def told(result: Result) -> tuple[object, ...]:
+def summarise(result: Result) -> tuple[object, ...]:
     """The parts of a result that must not depend on where states are stored.
 
     Which action reaches a state first is left out, because it depends on thread scheduling.
@@ -57,7 +57,7 @@ def told(result: Result) -> tuple[object, ...]:
     return result.states, properties, taken, result.bounds_reached, result.stopped
 
 
-def in_turns(parts: int) -> Callable[[PassScheduler, Any], bool]:
+def limit_partitions(parts: int) -> Callable[[PassScheduler, Any], bool]:
     """A replacement for `PassScheduler._fits` that allows at most `parts` partitions in memory at once."""
     return lambda self, group: len(group) <= parts
 
@@ -68,15 +68,17 @@ def test_the_result_is_that_of_a_search_in_memory(
     name: str, parts: int, symmetry: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Checked for a single pass, and for a search that stops after three levels and resumes in many passes."""
-    expected = told(native(MODELS[name], symmetry=symmetry))
+    expected = summarise(native(MODELS[name], symmetry=symmetry))
     folder = tmp_path / "states"
-    assert told(native(MODELS[name], symmetry=symmetry, disk=DiskOptions(folder, parts=parts))) == expected
+    assert (
+        summarise(native(MODELS[name], symmetry=symmetry, disk=DiskOptions(folder, parts=parts))) == expected
+    )
     assert not folder.exists()
     first = native(MODELS[name], symmetry=symmetry, max_depth=3, disk=DiskOptions(folder, parts=parts))
     assert first.stopped
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(max(1, parts // 3)))
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(max(1, parts // 3)))
     again = DiskOptions(folder, resume=True)
-    assert told(native(MODELS[name], symmetry=symmetry, disk=again)) == expected
+    assert summarise(native(MODELS[name], symmetry=symmetry, disk=again)) == expected
     assert not folder.exists()
 
 
@@ -86,13 +88,16 @@ def test_escapes_boundaries_and_fingerprints_work_on_disk(
     name: str, options: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Checked for a single pass and for many."""
-    expected = told(native(UNUSUAL[name], **options))
-    assert told(native(UNUSUAL[name], disk=DiskOptions(tmp_path / "states", parts=3), **options)) == expected
+    expected = summarise(native(UNUSUAL[name], **options))
+    assert (
+        summarise(native(UNUSUAL[name], disk=DiskOptions(tmp_path / "states", parts=3), **options))
+        == expected
+    )
     folder = tmp_path / "again"
     first = native(UNUSUAL[name], max_depth=2, disk=DiskOptions(folder, parts=3), **options)
     assert first.stopped
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
-    assert told(native(UNUSUAL[name], disk=DiskOptions(folder, resume=True), **options)) == expected
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(1))
+    assert summarise(native(UNUSUAL[name], disk=DiskOptions(folder, resume=True), **options)) == expected
 
 
 def test_pausing_for_escapes_within_a_batch_loses_no_state(
@@ -101,10 +106,10 @@ def test_pausing_for_escapes_within_a_batch_loses_no_state(
     """The runtime pauses after a few thousand requests to CPython, and then continues the same batch."""
     folder = tmp_path / "states"
     native(Board(), deadlock=False, max_depth=1, disk=DiskOptions(folder, parts=2))
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
-    found = native(Board(), deadlock=False, disk=DiskOptions(folder, resume=True))
-    assert found.states is not None
-    assert found.states.distinct == 110 * 110
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(1))
+    result = native(Board(), deadlock=False, disk=DiskOptions(folder, resume=True))
+    assert result.states is not None
+    assert result.states.distinct == 110 * 110
 
 
 def test_temporal_properties_need_all_states_in_memory(
@@ -114,16 +119,16 @@ def test_temporal_properties_need_all_states_in_memory(
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
     expected = check(model, engine="native")
     check(model, engine="native", max_depth=5, disk=DiskOptions(folder))
-    assert told(check(model, engine="native", disk=DiskOptions(folder, resume=True, keep=True))) == told(
-        expected
-    )
-    assert told(check(model, engine="native", disk=DiskOptions(folder, resume=True, keep=True))) == told(
-        expected
-    )
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(20))
-    found = check(model, engine="native", disk=DiskOptions(folder, resume=True))
-    assert found["termination"].verdict.evidence is Evidence.UNKNOWN
-    assert found["consistency"].holds
+    assert summarise(
+        check(model, engine="native", disk=DiskOptions(folder, resume=True, keep=True))
+    ) == summarise(expected)
+    assert summarise(
+        check(model, engine="native", disk=DiskOptions(folder, resume=True, keep=True))
+    ) == summarise(expected)
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(20))
+    result = check(model, engine="native", disk=DiskOptions(folder, resume=True))
+    assert result["termination"].verdict.evidence is Evidence.UNKNOWN
+    assert result["consistency"].holds
 
 
 def test_the_same_budget_ends_a_resumed_search_at_once(tmp_path: Path) -> None:
@@ -131,10 +136,10 @@ def test_the_same_budget_ends_a_resumed_search_at_once(tmp_path: Path) -> None:
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
     native(model, symmetry=False, max_depth=4, disk=DiskOptions(folder, parts=3))
     for depth in (4, 3, 4, 6):
-        found = native(model, symmetry=False, max_depth=depth, disk=DiskOptions(folder, resume=True))
-        assert found.states is not None
-        assert (found.states.depth, bool(found.stopped)) == (max(4, depth), True)
-    assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == told(
+        result = native(model, symmetry=False, max_depth=depth, disk=DiskOptions(folder, resume=True))
+        assert result.states is not None
+        assert (result.states.depth, bool(result.stopped)) == (max(4, depth), True)
+    assert summarise(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == summarise(
         native(model, symmetry=False)
     )
 
@@ -146,12 +151,12 @@ def test_a_search_with_too_little_memory_can_be_resumed(
     model, folder = TwoPhaseCommit(rms=7), tmp_path / "states"
     small = pytest.MonkeyPatch()
     small.setattr(Meter, "memory_left", lambda self: 1_500_000)
-    found = native(model, symmetry=False, workers=1, disk=DiskOptions(folder, parts=1))
+    result = native(model, symmetry=False, workers=1, disk=DiskOptions(folder, parts=1))
     again = native(model, symmetry=False, workers=1, disk=DiskOptions(folder, resume=True))
     small.undo()
-    assert "memory" in (found.stopped or "")
+    assert "memory" in (result.stopped or "")
     assert "memory" in (again.stopped or "")
-    assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == told(
+    assert summarise(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == summarise(
         native(model, symmetry=False)
     )
 
@@ -170,7 +175,9 @@ def test_resuming_a_kept_search_gives_the_same_result(tmp_path: Path) -> None:
         folder = tmp_path / str(number)
         first = native(model, symmetry=False, disk=DiskOptions(folder, keep=True))
         assert folder.exists()
-        assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == told(first)
+        assert summarise(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == summarise(
+            first
+        )
 
 
 def test_a_kept_search_stays_kept_when_resumed(tmp_path: Path) -> None:
@@ -185,7 +192,7 @@ def test_leftover_files_without_a_checkpoint_are_ignored(tmp_path: Path) -> None
     for name in (partition_files.LOCK, "states-000", "parcel-1-000"):
         (tmp_path / name).write_bytes(b"12345678")
     model = TwoPhaseCommit(rms=3)
-    assert told(native(model, disk=tmp_path)) == told(native(model))
+    assert summarise(native(model, disk=tmp_path)) == summarise(native(model))
 
 
 def test_a_folder_that_cannot_be_written_is_refused(tmp_path: Path) -> None:
@@ -196,7 +203,7 @@ def test_a_folder_that_cannot_be_written_is_refused(tmp_path: Path) -> None:
 
 
 def test_a_running_search_cannot_be_resumed(tmp_path: Path) -> None:
-    folder = saved(tmp_path / "states")
+    folder = save_search(tmp_path / "states")
     with partition_files.lock_folder(folder), pytest.raises(CallError, match="another search is running"):
         native(TwoPhaseCommit(rms=5), symmetry=False, disk=DiskOptions(folder, resume=True))
 
@@ -211,21 +218,21 @@ def test_a_search_killed_at_any_write_can_be_resumed(
 ) -> None:
     """Crashes are injected at random before and after writes. Only data covered by the last checkpoint is trusted."""
     model, folder, draw = TwoPhaseCommit(rms=5), tmp_path / "states", random.Random(seed)
-    expected = told(native(model, symmetry=False))
+    expected = summarise(native(model, symmetry=False))
     monkeypatch.setattr(scheduler, "SAVE_EVERY_S", 0.0)
     monkeypatch.setattr(scheduler, "SAVE_SHARE", 1e9)
     monkeypatch.setattr(disk_search, "LONG_LEVEL_S", 0.0)
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(draw.choice([1, 3])))
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(draw.choice([1, 3])))
     left = [0]
 
     def killing(place: Any, name: str) -> None:
         original = getattr(place, name)
 
-        def replaced(*given: Any) -> Any:
+        def replaced(*args: Any) -> Any:
             left[0] -= 1
             if left[0] == 0:
                 raise Crash
-            return original(*given)
+            return original(*args)
 
         monkeypatch.setattr(place, name, replaced)
 
@@ -238,12 +245,12 @@ def test_a_search_killed_at_any_write_can_be_resumed(
     while True:
         left[0] = draw.randrange(5, 120)
         try:
-            found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
+            result = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
             break
         except Crash:
             killed += 1
     assert killed > 3
-    assert told(found) == expected
+    assert summarise(result) == expected
 
 
 def test_no_checkpoint_is_written_after_a_failed_sync(
@@ -258,37 +265,37 @@ def test_no_checkpoint_is_written_after_a_failed_sync(
         if errors:
             raise errors.pop()
 
-    def saving_at_the_end(self: PassScheduler, *given: Any) -> Any:
-        reason, known = ended(self, *given), self.saved
+    def saving_at_the_end(self: PassScheduler, *args: Any) -> Any:
+        reason, known = ended(self, *args), self.saved
         if all(known.taken) and not any(part.in_level(known.depth) for part in known.parts):
             self.begin_save()
         return reason
 
     monkeypatch.setattr(scheduler, "SAVE_EVERY_S", 1e9)
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(1))
     monkeypatch.setattr(PassScheduler, "_finish_pass", saving_at_the_end)
     monkeypatch.setattr(PartitionFiles, "sync", failing_once)
-    found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True, keep=True))
-    assert (found.stopped, errors, checkpoint.read(folder)) == (None, [], before)
+    result = native(model, symmetry=False, disk=DiskOptions(folder, resume=True, keep=True))
+    assert (result.stopped, errors, checkpoint.read(folder)) == (None, [], before)
 
 
-def saved(folder: Path) -> Path:
+def save_search(folder: Path) -> Path:
     """Save a search that is suspended midway, with pending spill files."""
-    found = native(TwoPhaseCommit(rms=5), symmetry=False, max_depth=6, disk=DiskOptions(folder, parts=3))
-    assert found.stopped
+    result = native(TwoPhaseCommit(rms=5), symmetry=False, max_depth=6, disk=DiskOptions(folder, parts=3))
+    assert result.stopped
     return folder
 
 
 def test_damaged_files_are_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A truncated file or a changed byte gives an error, never a result."""
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
-    whole = saved(tmp_path / "whole")
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(1))
+    whole = save_search(tmp_path / "whole")
     draw = random.Random(0)
     for path in sorted(whole.iterdir()):
         content = path.read_bytes()
-        place = draw.randrange(len(content)) if content else 0
-        changed = content[:place] + bytes([content[place] ^ 1]) + content[place + 1 :] if content else b""
-        for wrong in (content[:place], changed):
+        index = draw.randrange(len(content)) if content else 0
+        changed = content[:index] + bytes([content[index] ^ 1]) + content[index + 1 :] if content else b""
+        for wrong in (content[:index], changed):
             if wrong == content:
                 continue
             folder = tmp_path / "wrong"
@@ -303,7 +310,7 @@ def test_damaged_files_are_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 
 def test_a_folder_that_holds_a_different_search_is_refused(tmp_path: Path) -> None:
     """Covers resuming with another spec or constant, and starting a new search in an occupied folder."""
-    folder = saved(tmp_path / "states")
+    folder = save_search(tmp_path / "states")
     with pytest.raises(CallError, match="another version"):
         native(TwoPhaseCommit(rms=4), symmetry=False, disk=DiskOptions(folder, resume=True))
     with pytest.raises(CallError, match="a search of two-phase-commit"):
@@ -320,19 +327,19 @@ def test_a_disk_that_is_full_at_the_first_write_leaves_a_search_to_resume(tmp_pa
     assert remarks["so far"] == "all states to depth 1."
     assert "more --disk-limit" in remarks["to try"]
     resumed = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
-    assert told(resumed) == told(native(model, symmetry=False))
+    assert summarise(resumed) == summarise(native(model, symmetry=False))
 
 
 def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
-    expected = told(native(model, symmetry=False))
+    expected = summarise(native(model, symmetry=False))
     first = native(model, symmetry=False, max_depth=8, disk=DiskOptions(folder, parts=4))
     limited = native(
         model, symmetry=False, disk=DiskOptions(folder, resume=True, limit_bytes=100_000), max_states=40_000
     )
     assert "disk budget" in (limited.stopped or "")
     assert first.stopped
-    assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == expected
+    assert summarise(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == expected
 
 
 @pytest.mark.parametrize("records_per_word", [spill_filter.RECORDS_PER_WORD, 10**9])
@@ -345,19 +352,19 @@ def test_a_spill_filter_skips_loading_states_without_changing_the_result(
     """The filter runs at every level and reads in small chunks. One case is so small that nearly everything passes."""
     folder, left_out, load = tmp_path / "states", [], LoadedPartitions.load
 
-    def counting(self: LoadedPartitions, *given: Any, **options: Any) -> bool:
-        fits = load(self, *given, **options)
+    def counting(self: LoadedPartitions, *args: Any, **options: Any) -> bool:
+        fits = load(self, *args, **options)
         left_out.append(self.filtered_out)
         return fits
 
     native(model, symmetry=False, max_depth=2, disk=DiskOptions(folder, parts=5))
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(2))
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(2))
     monkeypatch.setattr(LoadedPartitions, "load", counting)
     monkeypatch.setattr(SpillFilter, "is_worth_it", lambda self, group: not self.saved.taken[group.start])
     monkeypatch.setattr(spill_filter, "AT_ONCE_BYTES", 4000)
     monkeypatch.setattr(spill_filter, "RECORDS_PER_WORD", records_per_word)
-    found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
-    assert told(found) == told(native(model, symmetry=False))
+    result = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
+    assert summarise(result) == summarise(native(model, symmetry=False))
     assert sum(left_out) > 0
 
 
@@ -374,21 +381,21 @@ def test_old_spills_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest
     """The states take 0.4 MB, but the spill files of all levels exceed the budget. No timed checkpoint is due."""
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
     native(model, symmetry=False, max_depth=2, disk=DiskOptions(folder, parts=16))
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(1))
     monkeypatch.setattr(scheduler, "SAVE_EVERY_S", 1e9)
-    found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True, limit_bytes=700_000))
-    assert told(found) == told(native(model, symmetry=False))
+    result = native(model, symmetry=False, disk=DiskOptions(folder, resume=True, limit_bytes=700_000))
+    assert summarise(result) == summarise(native(model, symmetry=False))
 
 
 def test_a_search_that_runs_out_of_disk_reports_the_counts_of_its_last_checkpoint(tmp_path: Path) -> None:
     """The budget has room for the first checkpoint, and not for the states up to the depth at which the search ends."""
-    found = native(
+    result = native(
         TwoPhaseCommit(rms=6),
         symmetry=False,
         max_depth=12,
         disk=DiskOptions(tmp_path / "states", limit_bytes=50_000),
     )
-    assert (found.stopped, found.states.depth) == (
+    assert (result.stopped, result.states.depth) == (
         "the disk budget of 48.8 KiB ran out (counts are from the last checkpoint)",
         1,
     )
@@ -419,7 +426,7 @@ def test_an_outdated_search_is_started_again_with_a_note(version: int, tmp_path:
     assert checkpoint.read(folder) == saved
 
     result = native(model, disk=DiskOptions(folder, resume=True))
-    assert told(result) == told(native(model))
+    assert summarise(result) == summarise(native(model))
     assert any("started again" in note for note in result.notes)
     assert not folder.exists()
 

@@ -16,7 +16,7 @@ from checker.engine.search.budget import Meter, Progress
 from checker.engine.search.storage import DiskOptions, RayOptions
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.engine.native.partitions.local_pool import LocalPool
-from tests.engine.native.partitions.test_disk_search import in_turns, native
+from tests.engine.native.partitions.test_disk_search import limit_partitions, native
 
 MODEL = TwoPhaseCommit(rms=5)
 
@@ -37,17 +37,17 @@ def test_progress_on_disk_is_monotonic(tmp_path: Path, monkeypatch: pytest.Monke
         return reason
 
     before = native(MODEL, symmetry=False, max_depth=4, disk=DiskOptions(folder, parts=4)).states
-    monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
+    monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(1))
     monkeypatch.setattr(DiskSearch, "_run_until_suspended", looking)
     whole = native(MODEL, symmetry=False, disk=DiskOptions(folder, resume=True), progress=seen.append).states
-    seen = [one for one in seen if one.detail and one.states]
+    seen = [progress for progress in seen if progress.detail and progress.states]
     assert (seen[0].states, seen[0].generated_before) == (before.distinct, before.generated)
     assert (seen[-1].states, seen[-1].generated) == (whole.distinct, whole.generated)
-    for one, later in pairwise(seen):
-        assert one.states <= later.states
-        assert one.generated <= later.generated
-        assert (one.depth, one.level_done) <= (later.depth, later.level_done)
-    assert {0, 0.25, 0.5, 0.75, 1} <= {one.level_done for one in seen if one.depth == 8}
+    for earlier, later in pairwise(seen):
+        assert earlier.states <= later.states
+        assert earlier.generated <= later.generated
+        assert (earlier.depth, earlier.level_done) <= (later.depth, later.level_done)
+    assert {0, 0.25, 0.5, 0.75, 1} <= {progress.level_done for progress in seen if progress.depth == 8}
 
 
 def test_workers_report_level_completion_and_growth(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -64,9 +64,9 @@ def test_workers_report_level_completion_and_growth(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(ray_pool, "plan_pool", lambda *_: PoolPlan(2, start))
     monkeypatch.setattr(distributed_search, "PROGRESS_INTERVAL_S", 0.0)
     native(MODEL, symmetry=False, ray=RayOptions("local", 2), progress=seen.append)
-    (line,) = {describe(one).split("   ")[2] for one in seen if one.depth == 5}
+    (line,) = {describe(progress).split("   ")[2] for progress in seen if progress.depth == 5}
     assert line == "depth 5 (100%)"
-    assert any(one.detail.startswith("levels grow by") for one in seen)
+    assert any(progress.detail.startswith("levels grow by") for progress in seen)
 
 
 def test_the_rate_of_a_resumed_search_excludes_earlier_work() -> None:

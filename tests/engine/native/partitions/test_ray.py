@@ -63,30 +63,30 @@ def test_two_workers_find_what_one_process_finds() -> None:
         "json",
         "--no-temporal",
     )
-    found = run(*command, "--ray", "local", "--ray-workers", "2")
-    assert found.returncode == 1, found.stderr
-    several, one = json.loads(found.stdout), json.loads(run(*command, "--engine", "native").stdout)
-    for result in (several, one):
+    completed = run(*command, "--ray", "local", "--ray-workers", "2")
+    assert completed.returncode == 1, completed.stderr
+    on_ray, single = json.loads(completed.stdout), json.loads(run(*command, "--engine", "native").stdout)
+    for result in (on_ray, single):
         result.pop("seconds")
         result.pop("workers", None)
-    assert several["states"] == one["states"]
-    assert several["properties"] == one["properties"]
+    assert on_ray["states"] == single["states"]
+    assert on_ray["properties"] == single["properties"]
 
 
 def test_an_address_where_nothing_listens_is_refused_at_once() -> None:
     """Ray itself would retry for minutes."""
-    found = run("-m", "checker", "check", "mutex", "--ray", "127.0.0.1:9")
-    assert (found.returncode, "no Ray cluster was found at 127.0.0.1:9" in found.stderr) == (2, True), (
-        found.stderr
+    result = run("-m", "checker", "check", "mutex", "--ray", "127.0.0.1:9")
+    assert (result.returncode, "no Ray cluster was found at 127.0.0.1:9" in result.stderr) == (2, True), (
+        result.stderr
     )
 
 
 def test_mutants_are_distributed() -> None:
     """The results equal those of a local run."""
     command = ("-m", "checker", "mutate", "mutex", "--format", "json")
-    several, one = run(*command, "--ray", "local"), run(*command)
-    assert several.returncode == one.returncode, several.stderr
-    assert json.loads(several.stdout)["mutants"] == json.loads(one.stdout)["mutants"]
+    on_ray, single = run(*command, "--ray", "local"), run(*command)
+    assert on_ray.returncode == single.returncode, on_ray.stderr
+    assert json.loads(on_ray.stdout)["mutants"] == json.loads(single.stdout)["mutants"]
 
 
 def test_simulation_and_assumptions_are_distributed() -> None:
@@ -95,22 +95,22 @@ def test_simulation_and_assumptions_are_distributed() -> None:
         ("simulate", "two-phase-commit-decides-early", "--behaviours", "1000", "--engine", "native"),
         ("assumptions", "two-phase-commit"),
     ):
-        several, one = (
+        on_ray, single = (
             run("-m", "checker", *command, "--format", "json", *on) for on in (("--ray", "local"), ())
         )
-        assert several.returncode == one.returncode, several.stderr
-        found, expected = json.loads(several.stdout), json.loads(one.stdout)
+        assert on_ray.returncode == single.returncode, on_ray.stderr
+        distributed, expected = json.loads(on_ray.stdout), json.loads(single.stdout)
         for part in ("properties", "rows"):
-            assert found.get(part) == expected.get(part)
+            assert distributed.get(part) == expected.get(part)
 
 
 def test_a_worker_that_dies_is_replaced(tmp_path: Path) -> None:
     """With states on disk, the search continues from its last checkpoint."""
-    found = run("-c", KILLING, str(tmp_path / "states"))
-    assert found.stdout.split() == ["8832", "58146", "17", "None", "killed"], found.stderr
+    result = run("-c", KILLING, str(tmp_path / "states"))
+    assert result.stdout.split() == ["8832", "58146", "17", "None", "killed"], result.stderr
 
 
 def test_without_a_disk_the_lost_machine_is_named() -> None:
     """The remaining partitions must not produce a verdict."""
-    found = run("-c", KILLING)
-    assert f"the machine {os.uname().nodename} was lost" in found.stdout, found.stderr
+    result = run("-c", KILLING)
+    assert f"the machine {os.uname().nodename} was lost" in result.stdout, result.stderr

@@ -91,7 +91,9 @@ def test_a_local_cluster_listens_on_loopback_and_ignores_the_current_folder(tmp_
         (tmp_path / name).write_text("raise ImportError('imported a file of the project')")
     addresses = [ip_address(host) for host in json.loads(run(LOCAL, tmp_path))]
     assert len(addresses) >= 4  # the control store, the raylet, the driver and a worker
-    assert [one for one in addresses if not (getattr(one, "ipv4_mapped", None) or one).is_loopback] == []
+    assert [
+        address for address in addresses if not (getattr(address, "ipv4_mapped", None) or address).is_loopback
+    ] == []
 
 
 def test_a_local_cluster_is_refused_if_ray_was_imported_before(tmp_path: Path) -> None:

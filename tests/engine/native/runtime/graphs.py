@@ -22,7 +22,7 @@ ONLY_SELF_LOOPS = (DEADLOCK, 1)
 """The witness of a non-final state whose steps all lead back to it: a warning, not a violation."""
 
 
-def packed(node: int, width: int) -> Words:
+def pack_node(node: int, width: int) -> Words:
     """Pack a node as models/graph.c does."""
     if width == 3:
         return node >> 3, ~node & MASK, node * 0x9E3779B97F4A7C15 & MASK
@@ -75,11 +75,13 @@ def random_graph(seed: int, nodes: int, *, violations: bool = True, escapes: boo
         chances += [(BAD, 0.01), (GUARDED, 0.1)]
     if escapes:
         chances += [(ALWAYS_ESCAPES, 0.05), (STEP_ESCAPES, 0.2), (FINAL_ESCAPES, 0.5), (INSIDE_ESCAPES, 0.02)]
-    marks = [sum(mark for mark, chance in chances if random.random() < chance) for _ in range(nodes)]
+    marks = [
+        sum(mark for mark, probability in chances if random.random() < probability) for _ in range(nodes)
+    ]
     for node in range(3):
         marks[node] = INITIAL | marks[node] & ~(INSIDE_ESCAPES | ALWAYS_ESCAPES)
     every = [(node, action) for node in range(nodes) for action in range(ACTIONS)]
-    escaping = {place for place in every if escapes and random.random() < 0.1}
+    escaping = {index for index in every if escapes and random.random() < 0.1}
     return Graph(edges, marks, escaping)
 
 
@@ -114,7 +116,7 @@ class Expected:
     def outcome(self) -> dict[str, Any]:
         """The result, in the format of `Search.outcome`."""
         stopped = self._violated() and not self.keep_going
-        nowhere = (0,) * len(packed(0, self.width))
+        nowhere = (0,) * len(pack_node(0, self.width))
         return {
             "reason": 2 if stopped else 1,
             "totals": (len(self.level_of), sum(self.taken), self.depth),
@@ -123,7 +125,7 @@ class Expected:
             "bounds": [
                 tuple(self.bounds.get(number, [0, 0, 0, nowhere])) for number in range(1, BOUNDARY + 1)
             ],
-            "states": sorted(packed(node, self.width) for node in self.level_of),
+            "states": sorted(pack_node(node, self.width) for node in self.level_of),
             "witnesses": self.witnesses,
         }
 
@@ -162,22 +164,22 @@ class Expected:
 
     def _bound(self, number: int, depth: int, action: int, parent: int | None) -> None:
         width = self.width
-        words = packed(parent, width) if parent is not None else (0,) * len(packed(0, width))
+        words = pack_node(parent, width) if parent is not None else (0,) * len(pack_node(0, width))
         kept = self.bounds.setdefault(number, [0, depth, action, words])
         kept[0] += 1
         if depth == kept[1] and (words, action) < (kept[3], kept[2]):
             kept[2:] = [action, words]
 
     def _witness(self, kind: int, number: int, depth: int, *nodes: int) -> None:
-        found = depth, tuple(packed(node, self.width) for node in nodes)
+        witness = depth, tuple(pack_node(node, self.width) for node in nodes)
         kept = self.witnesses.get((kind, number))
-        if kept is None or found < kept:
-            self.witnesses[kind, number] = found
+        if kept is None or witness < kept:
+            self.witnesses[kind, number] = witness
 
 
 def answer_all(search: Search, graph: Graph, width: int) -> int:
     """Act as the host until the search finishes, and return how many times it paused."""
-    nodes = {packed(node, width): node for node in range(len(graph.edges))}
+    nodes = {pack_node(node, width): node for node in range(len(graph.edges))}
     times = 0
     while search.wait() == 2:
         times += 1
@@ -186,7 +188,7 @@ def answer_all(search: Search, graph: Graph, width: int) -> int:
         for number in range(search.c.quorate_questions(search.handle)):
             words = search.model.array(2)
             question = search.c.quorate_question(search.handle, number, words)
-            before, after = (nodes.get(each) for each in search.model.split(words, 2))
+            before, after = (nodes.get(pair) for pair in search.model.split(words, 2))
             holds = _holds(graph, question // 64, question % 64, before, after)
             assert search.c.quorate_answer(search.handle, number, holds) == 0
         assert search.c.quorate_resume(search.handle) == 0
@@ -200,7 +202,7 @@ def _answer_escape(search: Search, graph: Graph, width: int, nodes: dict[Words, 
     for target in graph.edges[nodes[tuple(words)]][action]:
         outside = target >= 0 and graph.marks[target] & OUTSIDE
         bound = -target if target < 0 else BOUNDARY if outside else 0
-        offered = search.model.array(1, packed(max(0, target), width))
+        offered = search.model.array(1, pack_node(max(0, target), width))
         assert search.c.quorate_offer(search.handle, action, offered, bound) == 0
 
 

@@ -36,17 +36,17 @@ Words = tuple[int, ...]
 
 def compiler() -> str:
     """The C compiler; the test is skipped where there is none."""
-    found = shutil.which("gcc") or shutil.which("cc")
-    if found is None:
+    compiler = shutil.which("gcc") or shutil.which("cc")
+    if compiler is None:
         pytest.skip("there is no C compiler here")
-    return found
+    return compiler
 
 
 def build(target: Path, *arguments: str, name: str) -> Path:
     """Compile one model; a warning is an error."""
     command = [compiler(), *FLAGS, *arguments, str(MODELS / name), "-o", str(target)]
-    done = subprocess.run(command, capture_output=True, text=True)
-    assert (done.returncode, done.stderr) == (0, "")
+    result = subprocess.run(command, capture_output=True, text=True)
+    assert (result.returncode, result.stderr) == (0, "")
     return target
 
 
@@ -134,11 +134,11 @@ class Search:
     """One search. All properties are checked unless the options say otherwise."""
 
     def __init__(self, model: Model, **options: int) -> None:
-        asked = {"always": ALL, "step": ALL, "sometimes": ALL, "deadlock": 1, "memory_bytes": 1 << 30}
+        masks = {"always": ALL, "step": ALL, "sometimes": ALL, "deadlock": 1, "memory_bytes": 1 << 30}
         error = c_int()
         self.model = model
         self.c = model.c
-        self.handle = self.c.quorate_new(byref(Options(**{**asked, **options})), byref(error))
+        self.handle = self.c.quorate_new(byref(Options(**{**masks, **options})), byref(error))
         self.error = error.value
 
     def __del__(self) -> None:
@@ -214,5 +214,5 @@ class Search:
             "taken": self.actions()[0],
             "bounds": [self.bound(number) for number in range(1, self.model.bounds + 2)],
             "states": sorted(self.states()),
-            "witnesses": {key: found for key, found in witnesses.items() if found},
+            "witnesses": {key: entry for key, entry in witnesses.items() if entry},
         }

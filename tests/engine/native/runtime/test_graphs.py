@@ -19,7 +19,7 @@ from tests.engine.native.runtime.graphs import (
     Expected,
     Graph,
     answer_all,
-    packed,
+    pack_node,
     random_graph,
 )
 from tests.engine.native.runtime.harness import (
@@ -83,16 +83,16 @@ def test_traces_are_shortest_paths(models: Mapping[int, Model], width: int, work
     graph = random_graph(5, 300, violations=False)
     graph.load(models[width])
     search = models[width].run(workers=workers, keep_going=1)
-    nodes = {packed(node, width): node for node in range(len(graph.edges))}
+    nodes = {pack_node(node, width): node for node in range(len(graph.edges))}
     expected = Expected(graph, width).run()
     for node, depth in list(expected.level_of.items())[::7]:
-        trace = search.trace(packed(node, width), depth)
+        trace = search.trace(pack_node(node, width), depth)
         assert isinstance(trace, list)
         path = [nodes[words] for words in trace]
         assert (len(path), path[-1]) == (depth, node)
         assert graph.marks[path[0]] & INITIAL
         assert graph.has_path(path)
-        assert search.trace(packed(node, width), depth - 1) == -4
+        assert search.trace(pack_node(node, width), depth - 1) == -4
 
 
 def test_trace_reconstruction_times_out(models: Mapping[int, Model]) -> None:
@@ -183,18 +183,18 @@ def test_depth_first_finds_the_same_states(models: Mapping[int, Model], width: i
     search = models[width].search(order=1, keep_going=1, table_slots=8)
     search.start()
     answer_all(search, graph, width)
-    found = search.outcome()
+    outcome = search.outcome()
     for key in ("totals", "taken", "states", "queue", "reason"):
         kept = slice(0, 2) if key == "totals" else slice(None)
-        assert (found[key][kept] if key != "queue" and key != "reason" else found[key]) == (
+        assert (outcome[key][kept] if key != "queue" and key != "reason" else outcome[key]) == (
             expected[key][kept] if key != "queue" and key != "reason" else expected[key]
         )
-    assert [times for times, *_ in found["bounds"]] == [times for times, *_ in expected["bounds"]]
-    depth, (words,) = found["witnesses"][SOMETIMES, 0]
+    assert [times for times, *_ in outcome["bounds"]] == [times for times, *_ in expected["bounds"]]
+    depth, (words,) = outcome["witnesses"][SOMETIMES, 0]
     trace = search.trace(words, depth)
-    nodes = {packed(node, width): node for node in range(len(graph.edges))}
+    nodes = {pack_node(node, width): node for node in range(len(graph.edges))}
     assert isinstance(trace, list)
-    path = [nodes[each] for each in trace]
+    path = [nodes[step] for step in trace]
     assert graph.has_path(path)
 
 
@@ -234,12 +234,12 @@ def test_random_walks_are_valid_and_reproducible(models: Mapping[int, Model]) ->
     graph = random_graph(8, 60)
     graph.load(models[1])
     options = {"order": 2, "behaviours": 400, "walk_depth": 30, "seed": 7}
-    found = []
+    violations = []
     for workers in (1, 1, 3):
         search = models[1].run(workers=workers, **options)
         kinds = [(kind, search.witness(kind)) for kind in (ALWAYS, STEP, DEADLOCK)]
-        found.append(next(each for each in kinds if each[1]))
-        _, witness = found[-1]
+        violations.append(next(candidate for candidate in kinds if candidate[1]))
+        _, witness = violations[-1]
         assert witness is not None
         depth, states = witness
         trace = search.trace(states[-1], depth)
@@ -247,7 +247,7 @@ def test_random_walks_are_valid_and_reproducible(models: Mapping[int, Model]) ->
         path = [words[0] for words in trace]
         assert graph.has_path(path)
         assert graph.marks[path[0]] & INITIAL
-    assert found[0] == found[1] == found[2]
+    assert violations[0] == violations[1] == violations[2]
 
 
 def test_walks_that_escape_are_counted(models: Mapping[int, Model]) -> None:
@@ -267,5 +267,7 @@ def test_walks_choose_uniformly(models: Mapping[int, Model]) -> None:
     graph.load(models[1])
     search = models[1].run(order=2, behaviours=4000, walk_depth=2)
     taken = search.actions()[0]
-    assert all(abs(count - wanted) < 150 for count, wanted in zip(taken, (2000, 1000, 1000), strict=False))
+    assert all(
+        abs(count - expected) < 150 for count, expected in zip(taken, (2000, 1000, 1000), strict=False)
+    )
     assert search.wait() == FINISHED

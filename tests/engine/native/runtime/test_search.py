@@ -206,8 +206,8 @@ def test_compaction_to_32_bits_halves_the_table(counters: Model) -> None:
 
 def test_compaction_gives_the_same_counts_for_any_seed(two_phase: Mapping[int, Model]) -> None:
     """The seed changes the fingerprints, so a run can be repeated independently."""
-    compared = {two_phase[5].run(compact_bits=32, seed=seed).totals for seed in range(3)}
-    assert compared == {TWO_PHASE[5]}
+    totals = {two_phase[5].run(compact_bits=32, seed=seed).totals for seed in range(3)}
+    assert totals == {TWO_PHASE[5]}
 
 
 @pytest.mark.parametrize(

@@ -58,7 +58,7 @@ def box(content: FiniteType) -> RecordType:
     return RecordType(Box, (("content", content),))
 
 
-def text_of(state: RecordType, sorts: Sequence[SortType]) -> str:
+def generate_c(state: RecordType, sorts: Sequence[SortType]) -> str:
     """The C that finds representatives of the values of a record type."""
     layouts = Layouts(types=[state])
     name = layouts.name(state)
@@ -85,7 +85,7 @@ class Representatives:
         *flags: str,
         runtime: Path = RUNTIME,
     ) -> None:
-        self.text = text_of(state, sorts)
+        self.text = generate_c(state, sorts)
         self.codec = Codec(Layouts(types=[state]), state)
         self._folder = folder
         self._flags = [*flags, f"-I{runtime}"]
@@ -96,8 +96,8 @@ class Representatives:
         source.write_text(self.text)
         command = ["cc", "-std=gnu11", "-Wall", "-Wextra", "-Werror", "-Wno-unused-function", "-O0"]
         command += [*self._flags, "-shared", "-fPIC", "-o", str(library), str(source)]
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, done.stderr[:3000]
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert result.returncode == 0, result.stderr[:3000]
         call = ctypes.CDLL(str(library)).canonical
         call.restype = None
         return call
@@ -111,39 +111,39 @@ class Representatives:
         """The representative of a state, and the size of its orbit."""
         words = self.codec.encode(state)
         assert words is not None, f"{state!r} leaves its bounds"
-        given, room = (ctypes.c_uint64 * len(words))(*words), (ctypes.c_uint64 * len(words))()
+        source, buffer = (ctypes.c_uint64 * len(words))(*words), (ctypes.c_uint64 * len(words))()
         size = (ctypes.c_uint64 * 2)()
-        self._call(given, room, size)
-        return self.codec.decode(list(room)), size[0] | size[1] << 64
+        self._call(source, buffer, size)
+        return self.codec.decode(list(buffer)), size[0] | size[1] << 64
 
 
 def changed_runtime(folder: Path, before: str, after: str) -> Path:
     """Copy the runtime into a folder, replacing one piece of its source."""
-    found = 0
+    count = 0
     for file in RUNTIME.glob("*.[ch]"):
         text = file.read_text()
-        found += text.count(before)
+        count += text.count(before)
         (folder / file.name).write_text(text.replace(before, after))
-    assert found == 1, f"{before!r} occurs {found} times"
+    assert count == 1, f"{before!r} occurs {count} times"
     return folder
 
 
 # -- brute force ----------------------------------------------------------------------------------
 
 
-def renamed(value: Any, images: dict[Any, Any]) -> Any:
+def permute(value: Any, images: dict[Any, Any]) -> Any:
     """Permute the sort members in a value, guided by the value alone and not by its declared type."""
-    kind = type(value)
+    cls = type(value)
     if isinstance(value, Sort):
         return images.get(value, value)
-    if kind is tuple or kind is frozenset:
-        return kind(renamed(item, images) for item in value)
-    if kind is Map:
-        return Map([(renamed(k, images), renamed(v, images)) for k, v in value.items()])
-    if kind is Bag:
-        return Bag(renamed(item, images) for item in value.elements())
-    if attrs.has(kind):
-        return kind(*[renamed(getattr(value, field.name), images) for field in attrs.fields(kind)])
+    if cls is tuple or cls is frozenset:
+        return cls(permute(item, images) for item in value)
+    if cls is Map:
+        return Map([(permute(k, images), permute(v, images)) for k, v in value.items()])
+    if cls is Bag:
+        return Bag(permute(item, images) for item in value.elements())
+    if attrs.has(cls):
+        return cls(*[permute(getattr(value, field.name), images) for field in attrs.fields(cls)])
     return value
 
 
@@ -160,4 +160,4 @@ def every_renaming(sorts: Sequence[SortType]) -> Iterator[dict[Any, Any]]:
 
 def orbit_of(state: Any, sorts: Sequence[SortType]) -> set[Any]:
     """The orbit of a state, computed by applying every permutation."""
-    return {renamed(state, images) for images in every_renaming(sorts)}
+    return {permute(state, images) for images in every_renaming(sorts)}

@@ -34,7 +34,7 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.pytest_support.strategies import strategy
-from tests.engine.native.layout.harness import carried
+from tests.engine.native.layout.harness import packable_types
 from tests.engine.native.layout.random_types import (
     CLIENTS,
     COLOURS,
@@ -52,7 +52,7 @@ from tests.engine.native.symmetry.harness import (
     changed_runtime,
     every_renaming,
     orbit_of,
-    renamed,
+    permute,
 )
 
 SORTS = (NODES, CLIENTS)
@@ -103,11 +103,11 @@ Built = list[tuple[RecordType, Representatives]]
 @pytest.fixture(scope="module")
 def built(tmp_path_factory: pytest.TempPathFactory) -> Built:
     """Libraries for the chosen types, and for some random types that contain sort members."""
-    kinds = [box(kind) for kind in (*COLUMNS, *OTHERS, *random_kinds(7, 60))]
+    kinds = [box(type_) for type_ in (*COLUMNS, *OTHERS, *random_kinds(7, 60))]
     group = Group(SORTS)
-    kinds = [kind for kind in carried(Layouts(types=kinds), kinds) if Orbits(group, kind)._fields]
+    kinds = [type_ for type_ in packable_types(Layouts(types=kinds), kinds) if Orbits(group, type_)._fields]
     return [
-        (kind, Representatives(kind, SORTS, tmp_path_factory.mktemp("state"))) for kind in kinds[: 30 + 24]
+        (type_, Representatives(type_, SORTS, tmp_path_factory.mktemp("state"))) for type_ in kinds[: 30 + 24]
     ]
 
 
@@ -118,12 +118,12 @@ QUICK = settings(
 
 def assert_exact(built: Built, data: st.DataObject) -> None:
     """Assert that the canonical form is in the orbit and identifies it, and that the orbit size is right."""
-    kind, library = data.draw(st.sampled_from(built))
-    one = data.draw(strategy(kind))
+    type_, library = data.draw(st.sampled_from(built))
+    first = data.draw(strategy(type_))
     images = data.draw(st.sampled_from(list(every_renaming(SORTS))))
-    other = renamed(data.draw(st.one_of(st.just(one), strategy(kind))), images)
-    form, size = library.orbit(one)
-    members = orbit_of(one, SORTS)
+    other = permute(data.draw(st.one_of(st.just(first), strategy(type_))), images)
+    form, size = library.orbit(first)
+    members = orbit_of(first, SORTS)
     assert size == len(members)
     assert form in members
     assert (library.orbit(other)[0] == form) == (other in members)
@@ -153,9 +153,9 @@ def test_orbits_are_those_of_python(built: Built, data: st.DataObject) -> None:
 
 def test_unary_states_are_sorted_and_others_searched(built: Built) -> None:
     """The type determines the algorithm, and the tests above cover both."""
-    ways = {kind.fields[0][1]: library.has_columns for kind, library in built}
-    assert {kind: ways[kind] for kind in COLUMNS} == dict.fromkeys(COLUMNS, True)
-    assert {kind: ways[kind] for kind in OTHERS} == dict.fromkeys(OTHERS, False)
+    has_columns = {type_.fields[0][1]: library.has_columns for type_, library in built}
+    assert {type_: has_columns[type_] for type_ in COLUMNS} == dict.fromkeys(COLUMNS, True)
+    assert {type_: has_columns[type_] for type_ in OTHERS} == dict.fromkeys(OTHERS, False)
 
 
 SEVERAL = [
@@ -186,12 +186,12 @@ def with_nodes(value: Any) -> Any:
     return tuple(with_nodes(item) for item in value)
 
 
-@pytest.mark.parametrize(("kind", "values"), SEVERAL)
+@pytest.mark.parametrize(("type_", "values"), SEVERAL)
 def test_collections_are_sorted_again_after_renaming(
-    tmp_path: Path, kind: FiniteType, values: list[Any]
+    tmp_path: Path, type_: FiniteType, values: list[Any]
 ) -> None:
     """All members of an orbit get the same representative, however renaming reorders their collections."""
-    library = Representatives(box(kind), SORTS, tmp_path)
+    library = Representatives(box(type_), SORTS, tmp_path)
     for value in values:
         state = Box(with_nodes(value))
         members = orbit_of(state, SORTS)
@@ -203,12 +203,12 @@ def test_collections_are_sorted_again_after_renaming(
 
 
 def test_columns_give_the_same_result_without_bmi2(tmp_path: Path) -> None:
-    kind = box(COLUMNS[4])
+    type_ = box(COLUMNS[4])
     folders = [tmp_path / "plain", tmp_path / "quick"]
     for folder in folders:
         folder.mkdir()
-    plain = Representatives(kind, SORTS, folders[0], "-U__BMI2__")
-    quick = Representatives(kind, SORTS, folders[1], "-march=native")
+    plain = Representatives(type_, SORTS, folders[0], "-U__BMI2__")
+    quick = Representatives(type_, SORTS, folders[1], "-march=native")
     random = Random(4)
     for _ in range(200):
         bits = [frozenset(node for node in NODES.members() if random.random() < 0.5) for _ in range(2)]
@@ -219,14 +219,14 @@ def test_columns_give_the_same_result_without_bmi2(tmp_path: Path) -> None:
 
 def test_fields_in_different_orders_do_not_form_columns() -> None:
     """Two sort members whose bit fields are ordered differently cannot be swapped as columns."""
-    one, other = Client(1), Client(2)
+    first, other = Client(1), Client(2)
     identities = Identities(Layouts(types=[CLIENTS]), (CLIENTS,))
-    alike = [columns.BitField(place, 1, part) for place, part in enumerate([("a", one), ("b", one)])]
+    alike = [columns.BitField(index, 1, part) for index, part in enumerate([("a", first), ("b", first)])]
     same = [
-        columns.BitField(place, 1, part) for place, part in enumerate([("a", other), ("b", other)], start=2)
+        columns.BitField(index, 1, part) for index, part in enumerate([("a", other), ("b", other)], start=2)
     ]
     turned = [
-        columns.BitField(place, 1, part) for place, part in enumerate([("b", other), ("a", other)], start=2)
+        columns.BitField(index, 1, part) for index, part in enumerate([("b", other), ("a", other)], start=2)
     ]
     assert columns.group_by_owner(identities, [*alike, *same]) == ((0, 1), (2, 3))
     with pytest.raises(columns.NoColumnsError):
@@ -260,7 +260,7 @@ def test_a_column_orbit_too_large_to_count_is_flagged(tmp_path: Path) -> None:
 
 def cycle(start: int, length: int) -> list[tuple[int, int]]:
     """The edges of a cycle."""
-    return [(start + place, start + (place + 1) % length) for place in range(length)]
+    return [(start + index, start + (index + 1) % length) for index in range(length)]
 
 
 HEXAGON = cycle(0, 6)
@@ -292,68 +292,68 @@ GRAPHS = [
 Edges = list[tuple[int, int]]
 
 
-def of_sets(size: int) -> RecordType:
+def edge_set_type(size: int) -> RecordType:
     """The type of a graph as a set of two-node sets, which is packed as a list."""
     return box(SetType(SetType(SortType(Node, size), 2), 48))
 
 
-def of_pairs(size: int) -> RecordType:
+def pair_set_type(size: int) -> RecordType:
     """The type of a graph as a set of pairs, with each edge in both directions."""
     sort = SortType(Node, size)
     return box(SetType(TupleType((sort, sort))))
 
 
-def of_a_map(size: int) -> RecordType:
+def adjacency_type(size: int) -> RecordType:
     """The type of a graph as a map from each node to its neighbours."""
     sort = SortType(Node, size)
     return box(MapType(sort, SetType(sort)))
 
 
-def graph(kind: RecordType, size: int, edges: Edges) -> Box:
+def graph(type_: RecordType, size: int, edges: Edges) -> Box:
     """A graph as a state of one of these types."""
     links = [(Node(a + 1), Node(b + 1)) for a, b in edges]
     both = frozenset(links + [(b, a) for a, b in links])
-    match kind.fields[0][1]:
+    match type_.fields[0][1]:
         case MapType():
             nodes = [Node(number) for number in range(1, size + 1)]
-            return Box(Map({one: frozenset(b for a, b in both if a == one) for one in nodes}))
+            return Box(Map({node: frozenset(b for a, b in both if a == node) for node in nodes}))
         case SetType(item=SetType()):
             return Box(frozenset(frozenset(link) for link in links))
         case _:
             return Box(both)
 
 
-def shuffled(state: Any, size: int, seed: int) -> Any:
+def permute_randomly(state: Any, size: int, seed: int) -> Any:
     """A renaming of a state, chosen at random."""
     nodes = [Node(number) for number in range(1, size + 1)]
     goals = nodes.copy()
     Random(seed).shuffle(goals)
-    return renamed(state, dict(zip(nodes, goals, strict=True)))
+    return permute(state, dict(zip(nodes, goals, strict=True)))
 
 
-@pytest.mark.parametrize("held", [of_sets, of_pairs, of_a_map])
+@pytest.mark.parametrize("held", [edge_set_type, pair_set_type, adjacency_type])
 @pytest.mark.parametrize(("size", "edges", "symmetries"), GRAPHS)
 def test_a_graph_has_one_canonical_form_and_the_known_number_of_automorphisms(
     tmp_path: Path, held: Callable[[int], RecordType], size: int, edges: Edges, symmetries: int
 ) -> None:
     """Colour refinement alone cannot distinguish or order the nodes of these graphs."""
-    kind = held(size)
-    library = Representatives(kind, (SortType(Node, size),), tmp_path)
-    state = graph(kind, size, edges)
+    type_ = held(size)
+    library = Representatives(type_, (SortType(Node, size),), tmp_path)
+    state = graph(type_, size, edges)
     form, count = library.orbit(state)
     assert factorial(size) // count == symmetries
     for seed in range(8):
-        assert library.orbit(shuffled(state, size, seed)) == (form, count)
+        assert library.orbit(permute_randomly(state, size, seed)) == (form, count)
 
 
-@pytest.mark.parametrize(("size", "one", "other"), [(6, HEXAGON, TRIANGLES), (16, ROOK, SHRIKHANDE)])
+@pytest.mark.parametrize(("size", "first", "other"), [(6, HEXAGON, TRIANGLES), (16, ROOK, SHRIKHANDE)])
 def test_graphs_that_look_alike_have_different_forms(
-    tmp_path: Path, size: int, one: Edges, other: Edges
+    tmp_path: Path, size: int, first: Edges, other: Edges
 ) -> None:
     """The graphs are not isomorphic, but colour refinement cannot distinguish them."""
-    kind = of_pairs(size)
-    library = Representatives(kind, (SortType(Node, size),), tmp_path)
-    assert library.orbit(graph(kind, size, one))[0] != library.orbit(graph(kind, size, other))[0]
+    type_ = pair_set_type(size)
+    library = Representatives(type_, (SortType(Node, size),), tmp_path)
+    assert library.orbit(graph(type_, size, first))[0] != library.orbit(graph(type_, size, other))[0]
 
 
 SMALL = [(6, HEXAGON), (6, TRIANGLES), (5, [(0, 1), (1, 2), (3, 4)])]
@@ -374,14 +374,14 @@ WORSE = [
 def test_results_are_exact_with_each_optimisation_disabled(tmp_path: Path, before: str, after: str) -> None:
     """The optimisations are refinement, automorphism pruning, twins, and storing group orders as integers."""
     for size, edges in SMALL:
-        kind = of_pairs(size)
+        type_ = pair_set_type(size)
         folder = tmp_path / f"{len(edges)}-{edges[-1]}"
         folder.mkdir()
         runtime = changed_runtime(folder, before, after)
-        worse = Representatives(kind, (SortType(Node, size),), folder, runtime=runtime)
-        state = graph(kind, size, edges)
-        assert worse.orbit(state)[1] == Orbits(Group((SortType(Node, size),)), kind).orbit(state).size
-        assert worse.orbit(shuffled(state, size, 5)) == worse.orbit(state)
+        worse = Representatives(type_, (SortType(Node, size),), folder, runtime=runtime)
+        state = graph(type_, size, edges)
+        assert worse.orbit(state)[1] == Orbits(Group((SortType(Node, size),)), type_).orbit(state).size
+        assert worse.orbit(permute_randomly(state, size, 5)) == worse.orbit(state)
 
 
 def matching(size: int) -> tuple[RecordType, tuple[SortType, SortType], Box]:
@@ -399,10 +399,10 @@ def test_a_matching_is_canonicalised_without_trying_every_permutation(
     With twenty nodes and twenty clients, the number of permutations overflows 64 bits. The orbit size is still
     exact.
     """
-    kind, sorts, state = matching(size)
-    library = Representatives(kind, sorts, tmp_path)
+    type_, sorts, state = matching(size)
+    library = Representatives(type_, sorts, tmp_path)
     assert library.orbit(state)[1] == orbit
-    assert library.orbit(shuffled(state, size, 1)) == library.orbit(state)
+    assert library.orbit(permute_randomly(state, size, 1)) == library.orbit(state)
 
 
 @pytest.mark.parametrize(("size", "edges", "symmetries"), GRAPHS)
@@ -410,16 +410,16 @@ def test_orbit_sizes_are_the_same_when_computed_from_factors(
     tmp_path: Path, size: int, edges: Edges, symmetries: int
 ) -> None:
     """If the number of permutations overflows, group orders are kept as factors that are then cancelled."""
-    kind = of_pairs(size)
+    type_ = pair_set_type(size)
     runtime = changed_runtime(tmp_path, LARGE, "#if 0")
-    library = Representatives(kind, (SortType(Node, size),), tmp_path, runtime=runtime)
-    assert library.orbit(graph(kind, size, edges))[1] == factorial(size) // symmetries
+    library = Representatives(type_, (SortType(Node, size),), tmp_path, runtime=runtime)
+    assert library.orbit(graph(type_, size, edges))[1] == factorial(size) // symmetries
 
 
 def test_an_orbit_size_is_exact_even_if_the_group_order_overflows(tmp_path: Path) -> None:
     """Thirty nodes and thirty clients have more than 2^128 permutations."""
-    kind, sorts, state = matching(30)
-    library = Representatives(kind, sorts, tmp_path)
+    type_, sorts, state = matching(30)
+    library = Representatives(type_, sorts, tmp_path)
     assert library.orbit(state)[1] == factorial(30)
     alike = Box(Map({Node(i): Client(i % 3 + 1) for i in range(1, 31)}))
     orders = factorial(30) // factorial(10) ** 3 * (30 * 29 * 28) // 6
@@ -431,8 +431,8 @@ def test_an_orbit_size_beyond_128_bits_is_flagged(tmp_path: Path) -> None:
     for size, orbit in ((34, factorial(34)), (35, COUNTLESS)):
         folder = tmp_path / str(size)
         folder.mkdir()
-        kind, sorts, state = matching(size)
-        library = Representatives(kind, sorts, folder)
+        type_, sorts, state = matching(size)
+        library = Representatives(type_, sorts, folder)
         assert library.orbit(state)[1] == orbit
 
 
@@ -441,13 +441,13 @@ def test_a_directed_ring_has_rotations_but_no_reflections(tmp_path: Path) -> Non
     library = Representatives(box(MapType(sort, sort)), (sort,), tmp_path)
     ring = Box(Map({Node(i + 1): Node((i + 1) % 9 + 1) for i in range(9)}))
     assert library.orbit(ring)[1] == factorial(9) // 9
-    assert library.orbit(shuffled(ring, 9, 3)) == library.orbit(ring)
+    assert library.orbit(permute_randomly(ring, 9, 3)) == library.orbit(ring)
 
 
 def test_sorts_outside_the_group_are_not_permuted(tmp_path: Path) -> None:
     """Only nodes are permuted, so states that differ in a client are in different orbits."""
-    kind = box(BagType(TupleType((NODES, CLIENTS)), 3, None))
-    library = Representatives(kind, (NODES,), tmp_path)
+    type_ = box(BagType(TupleType((NODES, CLIENTS)), 3, None))
+    library = Representatives(type_, (NODES,), tmp_path)
     forms = {
         library.orbit(Box(Bag([(node, client)])))[0]
         for node in NODES.members()

@@ -84,12 +84,12 @@ class Rota(Model[Meeting]):
 # -- the states that specs reach ------------------------------------------------------------------
 
 
-def reachable(model: Model[Any], most: int) -> Iterator[Any]:
+def reachable(model: Model[Any], limit: int) -> Iterator[Any]:
     """The reachable states that are within their types' bounds, in breadth-first order."""
     system = ReferenceSystem(declare(model))
     queue = deque(dict.fromkeys(system.initial()))
     seen = set(queue)
-    while queue and len(seen) < most:
+    while queue and len(seen) < limit:
         state = queue.popleft()
         yield state
         for _, _, after in system.successors(state):
@@ -132,7 +132,7 @@ def test_reachable_states_have_the_orbits_of_python(
         expected = orbits.orbit(state)
         assert (size, orbits.orbit(form).form) == (expected.size, expected.form)
         forms.setdefault(expected.form, set()).add(form)
-    assert {len(found) for found in forms.values()} == {1}
+    assert {len(members) for members in forms.values()} == {1}
     assert library.has_columns == sorted_columns
 
 
@@ -177,18 +177,18 @@ BOTH = [
 @pytest.mark.parametrize("model", BOTH)
 def test_both_engines_find_the_same_orbits(model: Model[Any]) -> None:
     """Counts, verdicts, bounds and trace lengths agree, and the orbits represent all states."""
-    found, expected = native(model), check(model, engine="python", keep_going=True)
-    assert counts(found) == counts(expected)
-    assert [(p.name, p.verdict) for p in found.properties] == [
+    result, expected = native(model), check(model, engine="python", keep_going=True)
+    assert counts(result) == counts(expected)
+    assert [(p.name, p.verdict) for p in result.properties] == [
         (p.name, p.verdict) for p in expected.properties
     ]
-    assert lengths(found) == lengths(expected)
-    assert {(b.bound, b.times, b.first_depth) for b in found.bounds_reached} == {
+    assert lengths(result) == lengths(expected)
+    assert {(b.bound, b.times, b.first_depth) for b in result.bounds_reached} == {
         (b.bound, b.times, b.first_depth) for b in expected.bounds_reached
     }
-    assert_traces_show(model, found)
-    if found.states.represented is not None:
-        assert found.states.represented == native(model, symmetry=False).states.distinct
+    assert_traces_show(model, result)
+    if result.states.represented is not None:
+        assert result.states.represented == native(model, symmetry=False).states.distinct
 
 
 def test_the_number_of_workers_changes_nothing() -> None:
@@ -221,10 +221,10 @@ VIOLATED = [
 @pytest.mark.parametrize("model", VIOLATED)
 def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
     """Every step is a step of the spec, and a search without symmetry finds no shorter trace."""
-    found, expected = check(model, engine="native"), check(model, engine="python", symmetry=False)
-    assert [p.name for p in found.violated] == [p.name for p in expected.violated] != []
-    assert_traces_show(model, found)
-    assert [len(p.trace.steps) for p in found.violated if p.trace] == [
+    result, expected = check(model, engine="native"), check(model, engine="python", symmetry=False)
+    assert [p.name for p in result.violated] == [p.name for p in expected.violated] != []
+    assert_traces_show(model, result)
+    assert [len(p.trace.steps) for p in result.violated if p.trace] == [
         len(p.trace.steps) for p in expected.violated if p.trace
     ]
 
@@ -232,7 +232,7 @@ def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
 def test_a_constant_that_distinguishes_members_disables_symmetry_for_their_sort() -> None:
     """The other sort is still permuted."""
     rota = Rota(chairs=frozenset(islice(Rota().every(Member), 1)))
-    found, every = native(rota), native(rota, symmetry=False)
-    assert counts(found) == counts(check(rota, engine="python", keep_going=True))
+    result, every = native(rota), native(rota, symmetry=False)
+    assert counts(result) == counts(check(rota, engine="python", keep_going=True))
     assert every.states.distinct == 3 * 2**3
-    assert (found.states.distinct, found.states.represented) == (2**3 * 2, 3 * 2**3)
+    assert (result.states.distinct, result.states.represented) == (2**3 * 2, 3 * 2**3)

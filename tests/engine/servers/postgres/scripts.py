@@ -113,7 +113,7 @@ def search(*scripts, schema=CELLS, **constants):
     result = check_model(make_model(schema)(clients=len(scripts), scripts=json.dumps(scripts), **constants))
     assert result.stopped is None
     assert not result.bounds_reached
-    texts = [str(each) for each in result.warnings if each.code is not WarningCode.NO_SOMETIMES]
+    texts = [str(warning) for warning in result.warnings if warning.code is not WarningCode.NO_SOMETIMES]
     notes = [text.partition("<<")[2].partition(">>")[0] for text in texts if "<<" in text]
     return Search(
         {Outcome(*ast.literal_eval(note)) for note in notes},

@@ -83,7 +83,7 @@ def test_the_search_has_every_real_outcome(connections, seed):
                 *(play(connections[0], [f"SELECT {c} FROM cell ORDER BY k"]) for c in "kv"), strict=True
             )
             observed.add(Outcome(seen, tuple(cells)))
-    found = search(*scripts)
-    print(f"{len(observed)} real outcomes of {len(found.outcomes)}:", *scripts, sep="\n")
-    assert not found.violated
-    assert observed <= found.outcomes
+    result = search(*scripts)
+    print(f"{len(observed)} real outcomes of {len(result.outcomes)}:", *scripts, sep="\n")
+    assert not result.violated
+    assert observed <= result.outcomes

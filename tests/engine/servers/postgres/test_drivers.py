@@ -39,9 +39,9 @@ def check():
     ],
 )
 def test_a_driver_loses_an_update_only_without_a_lock(check, driver, is_safe):
-    found = check("drivers.Counter", driver=driver, is_safe=is_safe)
-    assert found.violated == ([] if is_safe else ["counts_all"]), found.report
-    assert not found.warnings or "cursor" in driver
+    result = check("drivers.Counter", driver=driver, is_safe=is_safe)
+    assert result.violated == ([] if is_safe else ["counts_all"]), result.report
+    assert not result.warnings or "cursor" in driver
 
 
 @pytest.mark.parametrize(("rest", "count"), [("", 1), ("WHERE id = 1", 0), ("ORDER BY id", 0)])
@@ -63,9 +63,9 @@ def test_the_first_of_several_rows_has_a_warning(check, rest, count):
     ],
 )
 def test_django_races(check, case, lost, violated):
-    found = check("django_shop.Races", case=case, lost=lost)
-    assert found.violated == violated, found.report
-    assert not found.warnings
+    result = check("django_shop.Races", case=case, lost=lost)
+    assert result.violated == violated, result.report
+    assert not result.warnings
 
 
 @pytest.mark.parametrize(
@@ -73,16 +73,16 @@ def test_django_races(check, case, lost, violated):
     [(True, 0, []), (False, 0, ["no_process_fails"]), (True, 1, ["new_jobs_have_run"])],
 )
 def test_django_sends_a_job_on_commit(check, after_commit, lost, violated):
-    found = check("django_shop.OnCommit", after_commit=after_commit, lost=lost)
-    assert found.violated == violated, found.report
+    result = check("django_shop.OnCommit", after_commit=after_commit, lost=lost)
+    assert result.violated == violated, result.report
 
 
 @pytest.mark.parametrize("checks_first", [False, True])
 def test_django_migrates_and_sets_its_time_zone(check, checks_first):
-    found = check("django_shop.SignUp", checks_first=checks_first)
-    assert found.violated == ["no_process_fails"] * checks_first, found.report
+    result = check("django_shop.SignUp", checks_first=checks_first)
+    assert result.violated == ["no_process_fails"] * checks_first, result.report
 
 
 def test_django_and_the_server_share_a_clock(check):
-    found = check("django_shop.Clocks")
-    assert not found.violated, found.report
+    result = check("django_shop.Clocks")
+    assert not result.violated, result.report

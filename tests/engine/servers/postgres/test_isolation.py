@@ -240,7 +240,7 @@ def test_a_second_server_or_database_is_a_warning(decoy):
         psycopg2.connect(decoy.tcp, dbname="reports")
         pg8000.connect("postgres", "replica.invalid", port=decoy.port)
 
-    assert [len(re.findall("both lead to the same one", each)) for each in check(connect_twice)] == [1, 1]
+    assert [len(re.findall("both lead to the same one", item)) for item in check(connect_twice)] == [1, 1]
 
 
 # -- what is not redirected --
@@ -346,7 +346,7 @@ def test_catching_the_error_leaves_a_warning(use, decoy):
             use(decoy)
         mark(psycopg.connect(decoy.tcp))
 
-    assert ["only its error handling is checked" in each for each in check(fall_back)] == [True]
+    assert ["only its error handling is checked" in item for item in check(fall_back)] == [True]
 
 
 @pytest.mark.parametrize("is_pooled", [False, True])
@@ -365,7 +365,7 @@ def test_a_connection_from_before_the_check_gets_no_further_byte(is_pooled, deco
 
     with pytest.raises(SpecError, match="opened before the check"):
         check(use)
-    assert ["opened before the check" in each for each in check(ignore_error, rows=0)] == [True]
+    assert ["opened before the check" in item for item in check(ignore_error, rows=0)] == [True]
     assert decoy.count_events() + 2 == decoy.expected
     with engine.connect() as pooled:
         assert pooled.exec_driver_sql("SELECT 1").scalar() == connection.execute("SELECT 1").fetchone()[0]
@@ -408,7 +408,7 @@ def test_an_import_that_sets_the_environment_is_redirected(driver, import_later)
     ],
 )
 def test_an_import_cannot_connect(source, import_later):
-    assert ["only its error handling" in each for each in check(import_later(source), rows=0)] == [True]
+    assert ["only its error handling" in item for item in check(import_later(source), rows=0)] == [True]
 
 
 def test_an_import_cannot_start_a_thread(import_later):
@@ -442,8 +442,8 @@ def test_a_driver_that_the_process_imports_first_is_redirected(decoy, tmp_path):
     spec = tmp_path / "first_import.py"
     spec.write_text(FIRST_IMPORT.format(schema=SCHEMA, insert=INSERT, url=decoy.url, port=decoy.port))
     command = [sys.executable, "-m", "checker", "check", spec, "--no-cache"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120)
-    assert (done.returncode, "error handling" in done.stdout) == (0, False), done.stdout + done.stderr
+    result = subprocess.run(command, capture_output=True, text=True, timeout=120)
+    assert (result.returncode, "error handling" in result.stdout) == (0, False), result.stdout + result.stderr
 
 
 # -- Redis --

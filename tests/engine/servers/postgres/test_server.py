@@ -98,15 +98,15 @@ def test_nothing_outlives_the_checker(ending, is_suspended, tmp_path):
     with psutil.Popen(command, cwd=ROOT, text=True, **pipes) as checker:
         try:
             assert checker.stdout.readline() == "\n"
-            postmaster = next(each for each in checker.children() if each.name() == "postgres")
+            postmaster = next(child for child in checker.children() if child.name() == "postgres")
             folder, earlier = os.path.dirname(postmaster.cwd()), set(checker.children())
             if ending:
                 print("hang", file=checker.stdin, flush=True)
-                wait_for(lambda: [each for each in set(checker.children()) - earlier if each.children()])
+                wait_for(lambda: [child for child in set(checker.children()) - earlier if child.children()])
             if is_suspended:
                 wait_for(
                     lambda: [
-                        each.suspend() for each in postmaster.children() if "[local]" in each.cmdline()[0]
+                        child.suspend() for child in postmaster.children() if "[local]" in child.cmdline()[0]
                     ]
                 )
             descendants = checker.children(recursive=True)
@@ -131,8 +131,8 @@ def test_the_server_has_no_port_and_a_private_folder_and_is_never_root():
 
 
 def test_an_ordinary_user_can_start_it():
-    done = run_python(AS_ORDINARY_USER)
-    assert done.stdout == "check1 True\nFalse\n", done.stderr
+    result = run_python(AS_ORDINARY_USER)
+    assert result.stdout == "check1 True\nFalse\n", result.stderr
 
 
 def test_a_missing_program_says_how_to_install_it(tmp_path, monkeypatch):
@@ -144,6 +144,8 @@ def test_a_missing_program_says_how_to_install_it(tmp_path, monkeypatch):
 
 def test_a_missing_parser_says_how_to_install_it(tmp_path):
     (tmp_path / "spec.py").write_text(f"import sys; sys.modules['sqlglot'] = None\n{SPEC}")
-    done = subprocess.run([sys.executable, tmp_path / "spec.py"], capture_output=True, text=True, timeout=60)
-    assert "install" in done.stderr.partition("needs the package `sqlglot`")[2]
-    assert "sqlglot>=" in done.stderr
+    result = subprocess.run(
+        [sys.executable, tmp_path / "spec.py"], capture_output=True, text=True, timeout=60
+    )
+    assert "install" in result.stderr.partition("needs the package `sqlglot`")[2]
+    assert "sqlglot>=" in result.stderr

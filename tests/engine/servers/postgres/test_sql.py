@@ -80,11 +80,11 @@ PREVENTED = {"READ COMMITTED": 5, "REPEATABLE READ": 8, "SERIALIZABLE": 10}
 @pytest.mark.parametrize("level", PREVENTED)
 def test_hermitage(level, anomaly):
     scripts, is_anomaly = ANOMALIES[anomaly]
-    found = search(*(transact(*script, level=level) for script in scripts))
-    assert found.outcomes
-    assert not found.violated
+    result = search(*(transact(*script, level=level) for script in scripts))
+    assert result.outcomes
+    assert not result.violated
     is_allowed = [*ANOMALIES].index(anomaly) >= PREVENTED[level]
-    assert any(is_anomaly(seen, dict(cells)) for seen, cells in found.outcomes) == is_allowed
+    assert any(is_anomaly(seen, dict(cells)) for seen, cells in result.outcomes) == is_allowed
 
 
 # Each case has its scripts, and everything that they can see.
@@ -216,9 +216,9 @@ CASES = {
 @pytest.mark.parametrize("case", CASES)
 def test_outcomes(case):
     scripts, expected = CASES[case]
-    found = search(*scripts, schema=SCHEMA)
-    assert not found.violated
-    assert found.seen == expected
+    result = search(*scripts, schema=SCHEMA)
+    assert not result.violated
+    assert result.seen == expected
 
 
 def test_an_index_at_serializable_is_reported_only_beside_another_transaction():
@@ -271,8 +271,8 @@ def test_a_function_changes_only_its_own_session():
 
 def test_a_statement_that_waits_has_read_the_clock():
     stamp = "UPDATE lease SET ends = statement_timestamp() RETURNING extract(epoch FROM ends)::text"
-    found = search(["BEGIN", "SELECT 1 FROM lease FOR UPDATE", "COMMIT"], [stamp], schema=SCHEMA)
-    assert len(found.seen) == 1
+    result = search(["BEGIN", "SELECT 1 FROM lease FOR UPDATE", "COMMIT"], [stamp], schema=SCHEMA)
+    assert len(result.seen) == 1
 
 
 @pytest.mark.parametrize("query", ["SELECT count(*) FROM pg_jobs", "SELECT peek()"])
@@ -280,20 +280,20 @@ def test_a_query_that_only_looks_constant_sees_a_write(query):
     schema = f"""{CELLS} CREATE TABLE pg_jobs (n int);
     CREATE FUNCTION peek() RETURNS int STABLE LANGUAGE plpgsql AS $$DECLARE r int;
     BEGIN SELECT n INTO STRICT r FROM pg_jobs; RETURN r; EXCEPTION WHEN no_data_found THEN RETURN 0; END$$"""
-    found = search(["INSERT INTO pg_jobs VALUES (1)"], [query], schema=schema)
-    assert found.seen == {((), (0,)), ((), (1,))}
+    result = search(["INSERT INTO pg_jobs VALUES (1)"], [query], schema=schema)
+    assert result.seen == {((), (0,)), ((), (1,))}
 
 
 def test_advisory_locks_can_deadlock():
     lock = "SELECT pg_advisory_xact_lock({})".format
-    found = search(transact(lock(1), lock(2)), transact(lock(2), lock(1)))
-    assert found.seen == {(("", ""), ("", "")), *either(("", ""), ("", "40P01"))}
+    result = search(transact(lock(1), lock(2)), transact(lock(2), lock(1)))
+    assert result.seen == {(("", ""), ("", "")), *either(("", ""), ("", "40P01"))}
 
 
 @pytest.mark.parametrize("script", [HOLD, [put("x", 1)]], ids=["explicit", "implicit"])
 def test_a_commit_can_be_lost_before_and_after_its_effect(script):
-    found = search(script, lost=1)
-    assert {(seen[0], dict(cells)["x"]) for seen, cells in found.outcomes} == {
+    result = search(script, lost=1)
+    assert {(seen[0], dict(cells)["x"]) for seen, cells in result.outcomes} == {
         ((), 1),
         ((LOST,), 0),
         ((LOST,), 1),
@@ -302,27 +302,27 @@ def test_a_commit_can_be_lost_before_and_after_its_effect(script):
 
 @pytest.mark.parametrize("late", [False, True])
 def test_a_broken_connection_releases_its_locks_and_leaves_no_half(late):
-    found = search(transact(*BOTH), transact(*BOTH), timeouts=1, late=late)
-    assert not found.violated
-    assert found.cells == {(("x", n), ("y", n)) for n in (1, 2)}
+    result = search(transact(*BOTH), transact(*BOTH), timeouts=1, late=late)
+    assert not result.violated
+    assert result.cells == {(("x", n), ("y", n)) for n in (1, 2)}
 
 
 def test_a_crash_releases_the_locks_also_while_it_waits():
-    found = search(transact(BOTH[0]), transact(BOTH[0]), crashes=1)
-    assert not found.violated
-    assert found.cells == {(("x", n), ("y", 0)) for n in (2, 3)}  # a process starts again
+    result = search(transact(BOTH[0]), transact(BOTH[0]), crashes=1)
+    assert not result.violated
+    assert result.cells == {(("x", n), ("y", 0)) for n in (2, 3)}  # a process starts again
 
 
 def test_a_crash_releases_an_advisory_lock():
-    found = search(["SELECT pg_advisory_lock(1)", "SELECT pg_advisory_unlock(1)"], crashes=1)
-    assert not found.violated
-    assert found.seen == {(("", True),)}
+    result = search(["SELECT pg_advisory_lock(1)", "SELECT pg_advisory_unlock(1)"], crashes=1)
+    assert not result.violated
+    assert result.seen == {(("", True),)}
 
 
 def test_a_statement_can_commit_after_its_client_has_given_up_waiting():
-    found = search(HOLD, [put("x", "v + 10")], timeouts=1)
-    assert {dict(cells)["x"] for seen, cells in found.outcomes if seen == ((), (LOST,))} == {1, 11}
-    assert not found.warnings
+    result = search(HOLD, [put("x", "v + 10")], timeouts=1)
+    assert {dict(cells)["x"] for seen, cells in result.outcomes if seen == ((), (LOST,))} == {1, 11}
+    assert not result.warnings
 
 
 LIMITS = {

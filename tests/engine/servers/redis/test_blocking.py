@@ -58,7 +58,7 @@ def list_limits(result):
     return [warning for warning in result.warnings if warning.code is WarningCode.MODEL_LIMIT]
 
 
-def retrying(count):
+def retry_options(count):
     errors = [redis.ConnectionError, redis.TimeoutError]  # redis-py 5 retries no others
     return {"retry": redis.retry.Retry(redis.backoff.NoBackoff(), count), "retry_on_error": errors}
 
@@ -136,7 +136,7 @@ def test_a_retry_after_a_lost_reply_repeats_the_command():
     def count(retries):
         def work(server):
             try:
-                server.client(**retrying(retries)).incr("n")
+                server.client(**retry_options(retries)).incr("n")
             except redis.TimeoutError:
                 return
 
@@ -188,7 +188,7 @@ def test_a_message_reaches_only_an_earlier_subscriber():
 
 def test_a_subscriber_subscribes_again_after_a_fault():
     def listen(server):
-        pubsub = server.client(**retrying(1), socket_timeout=None).pubsub()
+        pubsub = server.client(**retry_options(1), socket_timeout=None).pubsub()
         pubsub.subscribe("news")
         assert next(pubsub.listen())["type"] == "subscribe"
 
@@ -286,7 +286,10 @@ def test_a_poll_can_give_up_on_a_command_that_still_takes_its_element(wait, seco
     assert bool(check(consume).violated) == is_lost
 
 
-@pytest.mark.parametrize("use", [lambda each: each._sock.recv(1), lambda each: each._parser.read_response()])
+@pytest.mark.parametrize(
+    "use",
+    [lambda connection: connection._sock.recv(1), lambda connection: connection._parser.read_response()],
+)
 def test_what_the_stand_in_lacks_is_no_violation(use):
     def read(_):
         connection = redis.Connection(**ADDRESS)

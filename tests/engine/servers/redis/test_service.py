@@ -29,8 +29,8 @@ class Recorder:
         self.limits: list[str] = []
 
     async def call(self, service, method, arguments, keywords, effect):
-        named = inspect.signature(method).bind(service, *arguments, **keywords).arguments
-        self.calls.append(service.__quorate_describe__(method.__name__, named))
+        bound = inspect.signature(method).bind(service, *arguments, **keywords).arguments
+        self.calls.append(service.__quorate_describe__(method.__name__, bound))
         reply = await effect()
         if len(self.calls) - 1 in self.lost:
             raise TimeoutError

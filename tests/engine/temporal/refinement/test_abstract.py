@@ -74,10 +74,10 @@ class Below(Model[Number]):
         return None if s.n == self.most else Number(s.n + 1)
 
 
-def below(*, abstract: Any = Above, result: Any = Number, sizes: bool = False, **given: str) -> Model[Any]:
+def below(*, abstract: Any = Above, result: Any = Number, sizes: bool = False, **kwargs: str) -> Model[Any]:
     """Build a model whose refinement is declared with the given arguments."""
 
-    @refines(abstract, **given)
+    @refines(abstract, **kwargs)
     def as_above(self: Any, s: Number) -> Any:
         return s
 
@@ -86,16 +86,16 @@ def below(*, abstract: Any = Above, result: Any = Number, sizes: bool = False, *
     if sizes:
         body["__annotations__"]["other"] = Size[Node]
         body["other"] = 3
-    made = frozen(type("Made", (Below,), body))
-    instance: Model[Any] = made()
+    cls = frozen(type("Made", (Below,), body))
+    instance: Model[Any] = cls()
     return instance
 
 
 def constants(model: Model[Any]) -> dict[str, Any]:
     """The constants of the abstract model."""
     declaration = declare(model)
-    found = abstract_of(declaration, declaration.refinements[0])
-    return {one.name: one.value for one in found.constants}
+    abstract = abstract_of(declaration, declaration.refinements[0])
+    return {constant.name: constant.value for constant in abstract.constants}
 
 
 def test_constants_are_matched_by_name() -> None:
@@ -111,7 +111,7 @@ def test_constants_are_given_as_expressions() -> None:
 
 
 @pytest.mark.parametrize(
-    ("made", "code", "said"),
+    ("members", "code", "message"),
     [
         ({"mots": "3"}, "refinement/unknown-constant", "gives `mots`"),
         ({"most": "most + unknown"}, "bound/unknown-constant", "names `unknown`"),
@@ -123,10 +123,10 @@ def test_constants_are_given_as_expressions() -> None:
         ({"abstract": Number}, "refinement/not-a-model", "which is not a model"),
     ],
 )
-def test_a_mismatch_is_reported_at_the_mapping(made: dict[str, Any], code: str, said: str) -> None:
+def test_a_mismatch_is_reported_at_the_mapping(members: dict[str, Any], code: str, message: str) -> None:
     """It is reported before the search starts, even if the refinement is not selected."""
-    with pytest.raises(SpecError, match=said) as raised:
-        check(below(**made), properties=["deadlock_freedom"])
+    with pytest.raises(SpecError, match=message) as raised:
+        check(below(**members), properties=["deadlock_freedom"])
     assert raised.value.problem.code == code
     assert raised.value.problem.at is not None
     assert raised.value.problem.instead

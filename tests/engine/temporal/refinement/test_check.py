@@ -79,17 +79,17 @@ def test_a_refinement_holds_or_has_a_shortest_counterexample(
 ) -> None:
     """Checked on both engines, with and without symmetry. The trace includes the mapped abstract trace."""
     result = check(model, engine=engine, symmetry=symmetry, properties=[name_of(model)])
-    (found,) = result.properties
-    assert found.kind == "refinement"
+    (prop,) = result.properties
+    assert prop.kind == "refinement"
     if steps is None:
-        assert found.holds
+        assert prop.holds
         return
-    assert found.verdict.evidence is Evidence.VIOLATED
-    assert found.trace is not None
-    assert found.trace.beside is not None
-    assert len(found.trace.steps) - 1 == steps
-    assert_beside(model, [step.state for step in found.trace.steps], found.trace.beside.steps)
-    assert found.why
+    assert prop.verdict.evidence is Evidence.VIOLATED
+    assert prop.trace is not None
+    assert prop.trace.beside is not None
+    assert len(prop.trace.steps) - 1 == steps
+    assert_beside(model, [step.state for step in prop.trace.steps], prop.trace.beside.steps)
+    assert prop.why
 
 
 def assert_beside(model: Model[Any], states: list[Any], steps: Any) -> None:
@@ -122,24 +122,24 @@ def test_the_ir_agrees_with_cpython_on_any_pair_of_states(model: Model[Any], ste
     states = some_states(model, 60)
     for program in (plain, optimise(plain)):
         verify(program)
-        asked, begins_too = InterpretedSystem(program).predicates([refinement.name, "begins"])
+        step_holds, begins_too = InterpretedSystem(program).predicates([refinement.name, "begins"])
         for before in states[::3]:
             assert begins_too.holds(before) == mapping.begins(before)
             for after in states:
-                assert asked.holds(before, after) == mapping.allows(before, after)
+                assert step_holds.holds(before, after) == mapping.allows(before, after)
 
 
-def some_states(model: Model[Any], most: int) -> list[Any]:
+def some_states(model: Model[Any], limit: int) -> list[Any]:
     """Reachable states, breadth first."""
     system = ReferenceSystem(declare(model))
-    found = dict.fromkeys(system.initial())
-    waiting = list(found)
-    while waiting and len(found) < most:
+    reached = dict.fromkeys(system.initial())
+    waiting = list(reached)
+    while waiting and len(reached) < limit:
         for _, _, after in system.successors(waiting.pop(0)):
-            if after not in found and system.fault(after, None) is None:
-                found[after] = None
+            if after not in reached and system.fault(after, None) is None:
+                reached[after] = None
                 waiting.append(after)
-    return list(found)
+    return list(reached)
 
 
 def test_refinements_are_chosen_by_name_like_other_properties() -> None:

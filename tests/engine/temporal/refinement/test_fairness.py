@@ -100,16 +100,18 @@ class Unfair(TwoPhaseCommit):
         return all_of(weakly_fair(self.rm_learns_commit), weakly_fair(self.rm_learns_abort))
 
 
-def finding(model: Model[Any]) -> TemporalOutcome:
+def check_fairness(model: Model[Any]) -> TemporalOutcome:
     """Check the abstract model's fairness on the state graph of the concrete model."""
     declaration = declare(model)
     refinement = declaration.refinements[0]
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
     liveness = liveness_of(declaration, fairness_of([mapping]))
     meter = Meter(Budget(), None, None)
-    done = search_by_python(Task(declaration, (), CheckOptions(), meter, deadlock=False, liveness=liveness))
-    (found,) = done.exploration.findings
-    return found
+    searched = search_by_python(
+        Task(declaration, (), CheckOptions(), meter, deadlock=False, liveness=liveness)
+    )
+    (outcome,) = searched.exploration.findings
+    return outcome
 
 
 @pytest.mark.parametrize(
@@ -125,16 +127,16 @@ def finding(model: Model[Any]) -> TemporalOutcome:
 )
 def test_abstract_fairness_holds_or_has_a_counterexample_lasso(model: Model[Any], holds: bool) -> None:
     """It holds exactly if the concrete model's fairness implies it."""
-    found = finding(model)
-    assert found.holds is holds
-    assert bool(found.behaviour) is not holds
+    outcome = check_fairness(model)
+    assert outcome.holds is holds
+    assert bool(outcome.behaviour) is not holds
 
 
 def test_weak_fairness_does_not_imply_strong_fairness() -> None:
     """In the lasso, a person keeps arriving and leaving, and the switch is never pressed."""
-    found = finding(SwitchWeak())
-    assert found.loop is not None
-    loop = found.behaviour[found.loop :]
+    outcome = check_fairness(SwitchWeak())
+    assert outcome.loop is not None
+    loop = outcome.behaviour[outcome.loop :]
     assert {move.state.there for move in loop} == {False, True}
     assert not any(move.state.lit for move in loop)
 
@@ -168,4 +170,4 @@ class FlickeringSwitch(Switch):
 
 
 def test_a_fair_abstract_action_is_enabled_although_another_has_the_same_successor() -> None:
-    assert [each.name for each in check(FlickeringSwitch()).violated] == ["as_lamp"]
+    assert [prop.name for prop in check(FlickeringSwitch()).violated] == ["as_lamp"]

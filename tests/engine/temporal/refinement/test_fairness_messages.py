@@ -113,21 +113,24 @@ class SwitchThere(Switch):
         return evolve(s, there=True)
 
 
-def found(model: Model[Any], name: str, engine: str = "python") -> Any:
+def check_refinement(model: Model[Any], name: str, engine: str = "python") -> Any:
     """The whole result, and the result of the named refinement."""
     result = check(model, engine=engine, deadlock=False, properties=[name])  # type: ignore[arg-type]
     return result, result[name]
 
 
-def enabled_in(why: str) -> list[int]:
+def parse_state_numbers(explanation: str) -> list[int]:
     """The state numbers that an explanation lists."""
-    return [int(number) for number in why.partition("in state")[2].partition(" of")[0].lstrip("s").split(",")]
+    return [
+        int(number)
+        for number in explanation.partition("in state")[2].partition(" of")[0].lstrip("s").split(",")
+    ]
 
 
 @each_engine
 def test_the_reason_names_the_assumption_its_model_and_the_states_of_the_loop(engine: str) -> None:
     """The listed states are exactly those of the loop in which the abstract step is enabled."""
-    _, prop = found(WeakLock(), "as_lock", engine)
+    _, prop = check_refinement(WeakLock(), "as_lock", engine)
     head, why = prop.why
     assert head == "the fairness of FairLock is not kept"
     client = prop.why[1].partition("grant(")[2][:2]
@@ -141,7 +144,7 @@ def test_the_reason_names_the_assumption_its_model_and_the_states_of_the_loop(en
         and not step.state.has
         and any(str(one) == client or repr(one) == client for one in step.state.wants)
     ]
-    assert enabled_in(why) == can
+    assert parse_state_numbers(why) == can
 
 
 @pytest.mark.parametrize(
@@ -166,14 +169,14 @@ def test_the_reason_says_whether_the_behaviour_stops(
     model: Model[Any], name: str, why: str, engine: str
 ) -> None:
     """The text contains no internal names of formulas."""
-    _, prop = found(model, name, engine)
+    _, prop = check_refinement(model, name, engine)
     assert prop.why[1:] == (f"{why}, taken never",)
 
 
 @each_engine
 def test_the_note_on_symmetry_names_the_refinement_and_the_assumption(engine: str) -> None:
     """Here it is the abstract model's fairness that distinguishes the clients."""
-    result, _ = found(WeakAsAWhole(), "as_lock", engine)
+    result, _ = check_refinement(WeakAsAWhole(), "as_lock", engine)
     notes = [note for note in result.notes if note.startswith("no symmetry")]
     assert len(notes) == 1
     assert notes[0].startswith(
@@ -211,7 +214,7 @@ class WeakAsAWhole(WeakLock):
 def test_vacuous_abstract_fairness_gets_a_note(
     model: Model[Any], name: str, asked: str, keeps: str, engine: str
 ) -> None:
-    result, prop = found(model, name, engine)
+    result, prop = check_refinement(model, name, engine)
     assert prop.holds
     assert [note for note in result.notes if "fair behaviour" in note] == [
         f"in no fair behaviour are the steps of {asked} enabled infinitely often, so "

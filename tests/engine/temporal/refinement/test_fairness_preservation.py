@@ -151,8 +151,8 @@ class DarkRow(OneOfARow):
 
 
 def verdict(model: Model, engine: str, name: str) -> tuple[Evidence, Result]:
-    found = check(model, engine=engine, deadlock=False, properties=[name])
-    return found[name].verdict.evidence, found
+    result = check(model, engine=engine, deadlock=False, properties=[name])
+    return result[name].verdict.evidence, result
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -178,15 +178,15 @@ def test_the_verdict_depends_on_abstract_fairness(
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_lasso_shows_the_violated_fairness(engine: str) -> None:
     """The lasso stutters while the abstract step stays enabled, and includes the abstract trace."""
-    found = verdict(HalfFairBattery(), engine, "as_light")[1]["as_light"]
-    assert found.trace is not None
-    assert found.trace.beside is not None
-    assert (found.kind, found.trace.stops, len(found.trace.beside.steps)) == (
+    prop = verdict(HalfFairBattery(), engine, "as_light")[1]["as_light"]
+    assert prop.trace is not None
+    assert prop.trace.beside is not None
+    assert (prop.kind, prop.trace.stops, len(prop.trace.beside.steps)) == (
         "refinement",
         True,
-        len(found.trace.steps),
+        len(prop.trace.steps),
     )
-    assert found.why[0] == "the fairness of Light is not kept"
+    assert prop.why[0] == "the fairness of Light is not kept"
 
 
 def test_symmetry_is_kept_if_abstract_fairness_names_no_member() -> None:
@@ -200,36 +200,40 @@ def test_symmetry_is_kept_if_abstract_fairness_names_no_member() -> None:
 @pytest.mark.parametrize("model", [FairBattery(), Battery()], ids=repr)
 def test_a_proof_covers_the_steps_and_leaves_fairness_unknown(model: Model, method: Method) -> None:
     """Z3 does not check fairness, so the refinement as a whole is not proved, even if it holds."""
-    found = prove(model, properties=["as_light"], method=method)
-    assert {one.name: one.verdict.evidence for one in found.properties} == {
+    result = prove(model, properties=["as_light"], method=method)
+    assert {prop.name: prop.verdict.evidence for prop in result.properties} == {
         "as_light.steps": Evidence.PROVED,
         "as_light.fairness": Evidence.UNKNOWN,
     }
-    assert {one.kind for one in found.properties} == {"refinement"}
-    assert (found.verdict.evidence, found.exit_code) == (Evidence.UNKNOWN, 3)
-    assert "`quorate check` decides that" in found["as_light.fairness"].evidence
+    assert {prop.kind for prop in result.properties} == {"refinement"}
+    assert (result.verdict.evidence, result.exit_code) == (Evidence.UNKNOWN, 3)
+    assert "`quorate check` decides that" in result["as_light.fairness"].evidence
 
 
 def test_selecting_only_the_steps_gives_a_conclusive_proof() -> None:
-    found = prove(Battery(), properties=["as_light.steps"])
-    assert [(one.name, one.verdict.evidence) for one in found.properties] == [
+    result = prove(Battery(), properties=["as_light.steps"])
+    assert [(prop.name, prop.verdict.evidence) for prop in result.properties] == [
         ("as_light.steps", Evidence.PROVED)
     ]
-    assert found.exit_code == 0
+    assert result.exit_code == 0
 
 
 def test_bounded_checking_leaves_fairness_unknown() -> None:
-    found = prove(FairBattery(), properties=["as_light"], method="bmc", depth=4)
-    assert [one.verdict.evidence for one in found.properties] == [Evidence.BOUNDED, Evidence.UNKNOWN]
-    assert found.exit_code == 3
+    result = prove(FairBattery(), properties=["as_light"], method="bmc", depth=4)
+    assert [prop.verdict.evidence for prop in result.properties] == [Evidence.BOUNDED, Evidence.UNKNOWN]
+    assert result.exit_code == 3
 
 
 def test_a_refinement_without_fairness_is_proved_as_a_whole() -> None:
     """It is reported under its own name, but its `.steps` part can still be selected."""
     whole, part = (prove(Voting(), properties=[name]) for name in ("as_consensus", "as_consensus.steps"))
-    for found, name in ((whole, "as_consensus"), (part, "as_consensus.steps")):
-        named = {one.name: one.verdict.evidence for one in found.properties if one.kind == "refinement"}
-        assert named == {name: Evidence.PROVED}
+    for prop, name in ((whole, "as_consensus"), (part, "as_consensus.steps")):
+        evidence = {
+            candidate.name: candidate.verdict.evidence
+            for candidate in prop.properties
+            if candidate.kind == "refinement"
+        }
+        assert evidence == {name: Evidence.PROVED}
     assert (whole.exit_code, part.exit_code) == (0, 0)
 
 
@@ -246,28 +250,30 @@ class IdleWithoutLemmas(TwoPhaseCommit):
 
 def test_the_search_within_a_proof_checks_only_the_steps() -> None:
     """If induction fails, the prover searches the reachable states. A lasso must not count against the steps."""
-    found = prove(IdleWithoutLemmas(rms=2), properties=["as_transaction_commit"], method="induction")
+    result = prove(IdleWithoutLemmas(rms=2), properties=["as_transaction_commit"], method="induction")
     assert check(IdleWithoutLemmas(rms=2))["as_transaction_commit"].verdict.evidence is Evidence.VIOLATED
-    named = {one.name: one.verdict.evidence for one in found.properties if one.kind == "refinement"}
-    assert named == {
+    evidence = {prop.name: prop.verdict.evidence for prop in result.properties if prop.kind == "refinement"}
+    assert evidence == {
         "as_transaction_commit.steps": Evidence.EXHAUSTIVE,
         "as_transaction_commit.fairness": Evidence.UNKNOWN,
     }
-    assert [one.reachable for one in found.proof.failures if one.conjunct.startswith("as_")] == [False]
+    assert [failure.reachable for failure in result.proof.failures if failure.conjunct.startswith("as_")] == [
+        False
+    ]
 
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("model", [FairBattery(), Battery()], ids=repr)
 def test_a_search_can_check_only_the_steps(model: Model, engine: str) -> None:
     """The result then does not mention fairness."""
-    evidence, found = verdict(model, engine, "as_light.steps")
-    assert (evidence, found.exit_code) == (Evidence.EXHAUSTIVE, 0)
-    assert "fairness" not in found["as_light.steps"].evidence
+    evidence, prop = verdict(model, engine, "as_light.steps")
+    assert (evidence, prop.exit_code) == (Evidence.EXHAUSTIVE, 0)
+    assert "fairness" not in prop["as_light.steps"].evidence
 
 
 def test_selecting_a_refinement_and_its_steps_checks_it_once() -> None:
-    found = check(FairBattery(), properties=["as_light", "as_light.steps"], engine="python")
-    assert [one.name for one in found.properties] == ["as_light"]
+    result = check(FairBattery(), properties=["as_light", "as_light.steps"], engine="python")
+    assert [prop.name for prop in result.properties] == ["as_light"]
 
 
 @pytest.mark.parametrize("run", [check, prove])
@@ -279,16 +285,16 @@ def test_fairness_cannot_be_selected_without_the_steps(run: Callable[..., Result
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_lasso_that_stutters_at_once_maps_to_an_abstract_initial_state(engine: str) -> None:
-    found = verdict(HalfFairBattery(), engine, "as_light")[1]["as_light"]
-    assert found.trace is not None
-    assert found.trace.beside is not None
-    assert found.trace.beside.counterparts == ("initial",)
+    prop = verdict(HalfFairBattery(), engine, "as_light")[1]["as_light"]
+    assert prop.trace is not None
+    assert prop.trace.beside is not None
+    assert prop.trace.beside.counterparts == ("initial",)
 
 
 def test_compaction_skips_fairness_with_a_note() -> None:
     """There is no state graph, so only the `.steps` part is reported."""
-    found = check(TwoPhaseCommit(rms=3), engine="native", compact_bits=48)
-    assert found["as_transaction_commit.steps"].holds
-    assert "as_transaction_commit" not in {prop.name for prop in found.properties}
-    assert any("left out: `as_transaction_commit.fairness`" in note for note in found.notes)
-    assert any("`termination`" in note for note in found.notes)
+    result = check(TwoPhaseCommit(rms=3), engine="native", compact_bits=48)
+    assert result["as_transaction_commit.steps"].holds
+    assert "as_transaction_commit" not in {prop.name for prop in result.properties}
+    assert any("left out: `as_transaction_commit.fairness`" in note for note in result.notes)
+    assert any("`termination`" in note for note in result.notes)

@@ -47,7 +47,7 @@ class CountsToo(Counts):
 
 def test_a_refinement_that_no_step_tests_is_named() -> None:
     declaration = declare(CountsToo())
-    steps = [one.predicate for one in mappings_of(declaration, abstracts_of(declaration))]
+    steps = [mapping.predicate for mapping in mappings_of(declaration, abstracts_of(declaration))]
     states = [Count(0), Count(1), Count(2)]
     assert find_stuttering_refinements(ReferenceSystem(declaration), steps, states) == (
         "every step maps to a stuttering step of Counts, so nothing tests `as_nothing`.",

@@ -22,10 +22,10 @@ PROVED = [TwoPhaseCommit(rms=3), Voting(), Paxos(), Table(), TableInALargerHall(
 def test_a_refinement_is_proved_with_the_lemmas_of_the_spec(model: Model[Any]) -> None:
     """Together with the lemmas, the refinement is inductive."""
     result = prove(model, deadlock=False)
-    found = next(prop for prop in result.properties if prop.kind == "refinement")
-    assert found.verdict.evidence is Evidence.PROVED
-    (name,) = [one for one in result.proof.invariant if one == found.name]
-    actions = {one.action for one in result.proof.obligations if one.conjunct == name}
+    candidate = next(prop for prop in result.properties if prop.kind == "refinement")
+    assert candidate.verdict.evidence is Evidence.PROVED
+    (name,) = [conjunct for conjunct in result.proof.invariant if conjunct == candidate.name]
+    actions = {obligation.action for obligation in result.proof.obligations if obligation.conjunct == name}
     assert "" in actions  # the initial states
     assert len(actions) > 2
 
@@ -43,12 +43,12 @@ def test_an_initial_state_without_counterpart_fails_the_proof() -> None:
 def test_no_method_proves_a_broken_refinement(method: Any) -> None:
     """Bounded model checking finds the counterexample too."""
     result = prove(PaxosHalfIsEnough(), properties=["as_voting"], method=method, depth=5, find_lemmas=False)
-    found = result["as_voting"]
-    assert found.kind == "refinement"
-    assert found.verdict.evidence is Evidence.VIOLATED
-    assert found.trace is not None
-    assert found.trace.beside is not None
-    assert any("no step of Voting" in line for line in found.why)
+    prop = result["as_voting"]
+    assert prop.kind == "refinement"
+    assert prop.verdict.evidence is Evidence.VIOLATED
+    assert prop.trace is not None
+    assert prop.trace.beside is not None
+    assert any("no step of Voting" in line for line in prop.why)
 
 
 def test_bounded_checking_covers_initial_states() -> None:
@@ -71,7 +71,7 @@ def test_a_counterexample_to_induction_shows_its_abstract_states() -> None:
         proposals_are_safe = None  # type: ignore[assignment]
 
     result = prove(Bare(), properties=["as_voting"], method="induction")
-    (failure,) = [one for one in result.proof.failures if one.conjunct == "as_voting"]
+    (failure,) = [item for item in result.proof.failures if item.conjunct == "as_voting"]
     assert failure.action == "phase2b"
     assert failure.trace.beside is not None
     assert failure.why[0].startswith("no step of Voting matches the change that step 1, phase2b(")
@@ -86,16 +86,16 @@ def test_emitted_verification_conditions_include_the_refinement(tmp_path: Path) 
 def test_deciding_early_does_not_refine_transaction_commit() -> None:
     """The prover's own search finds the shortest counterexample."""
     result = prove(TwoPhaseCommitDecidesEarly())
-    found = result["as_transaction_commit.steps"]
-    assert (found.verdict.evidence, result.exit_code) == (Evidence.VIOLATED, 1)
-    assert found.trace is not None
-    assert len(found.trace.steps) - 1 == 6
+    prop = result["as_transaction_commit.steps"]
+    assert (prop.verdict.evidence, result.exit_code) == (Evidence.VIOLATED, 1)
+    assert prop.trace is not None
+    assert len(prop.trace.steps) - 1 == 6
 
 
 def test_a_reachable_counterexample_to_induction_maps_only_its_two_states() -> None:
     """It must not show the abstract states of the whole trace that leads to it."""
     result = prove(TwoPhaseCommitDecidesEarly(), properties=["as_transaction_commit.steps"])
-    (failure,) = [one for one in result.proof.failures if one.conjunct == "as_transaction_commit.steps"]
+    (failure,) = [item for item in result.proof.failures if item.conjunct == "as_transaction_commit.steps"]
     assert failure.trace.beside is not None
     assert (failure.reachable, len(failure.trace.steps)) == (True, 2)
     assert failure.trace.beside.counterparts == ("state", "none")
