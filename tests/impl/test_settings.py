@@ -103,6 +103,8 @@ def test_nodes_on_one_machine_get_distinct_ports(tmp_path: Path) -> None:
         ("--node token=x", "No node can be called `token`"),
         ("--node a", "is not a valid host"),
         ("--nodes 1 --service failover", "`failover` needs at least two nodes"),
+        ("--nodes 1 --service reference-zab", "`reference-zab` needs at least 2 nodes"),
+        ("--nodes 2 --service reference-pessimistic-lock", "needs at least 3 nodes"),
     ],
 )
 def test_init_rejects_invalid_nodes_and_creates_nothing(arguments: str, reason: str, tmp_path: Path) -> None:
