@@ -18,6 +18,10 @@ if TYPE_CHECKING:
 
 SHOWN_STEPS = 20
 """The number of steps shown before a violated invariant."""
+REFUSAL_NOTE = (
+    "A node refuses a request if its handler changes nothing and sends nothing, for example because it is not "
+    "the leader. `quorate cluster state` shows the state that the handler saw."
+)
 
 as_json = click.option("--json", "as_json", is_flag=True, help="Print the nodes' responses as JSON.")
 instance = click.option("--instance", default="", help="The protocol instance, if the service runs several.")
@@ -135,10 +139,11 @@ def request(
 ) -> None:
     """Submit a request to a protocol, and print the reply.
 
-    REQUEST is written as in the spec, such as 'Delete(Item(d1, 1))', or as JSON.
+    REQUEST is written as in the spec, such as 'Delete(Item(d1, 1))', or as JSON. Leave out its `RequestId`: the node
+    always assigns a new one, so a request that is sent again is a new request.
 
-    Exit code 0: a node accepted it. 1: it was refused, or its handler failed. 2: it is not a valid request.
-    3: no node answered, or the outcome is unknown.
+    Exit code 0: a node accepted it, even if no reply came. 1: it was refused, or its handler failed. 2: it is not
+    a valid request. 3: no node answered, or the outcome is unknown.
     """
     import json
 
@@ -150,7 +155,7 @@ def request(
         body = {"request": json.loads(text)}
     except ValueError:
         body = {"text": text}
-    code = 3
+    was_refused = False
     for name in local.select_nodes(settings.read(folder), [node] if node else []):
         try:
             response = _send(folder, name, "POST", "/v1/requests", json=body, params={"instance": instance})
@@ -163,16 +168,29 @@ def request(
         answer = response.json()
         if "outcome" not in answer:
             raise _invalid_request_error(answer)
-        outcome = answer["outcome"]
-        texts = {"replied": answer.get("text"), "accepted": "accepted, no reply", "refused": "refused"}
-        if ambiguous := ", ".join(answer.get("ambiguous", ())):
-            texts["accepted"] = f"accepted; the node sent {ambiguous}, possibly for another request"
-        line = f"{name}: {texts.get(outcome) or 'the handler failed: ' + answer['error']}"
-        click.echo(json.dumps({"node": name, **answer}) if as_json else escape(line), file=reports())
-        code = 0 if response.is_success else 1
-        if outcome != "refused":
-            break
-    ctx.exit(code)
+        line = (
+            json.dumps({"node": name, **answer}) if as_json else escape(f"{name}: {_format_answer(answer)}")
+        )
+        click.echo(line, file=reports())
+        if answer["outcome"] != "refused":
+            ctx.exit(0 if response.is_success else 1)
+        was_refused = True
+    if was_refused and not as_json:
+        click.echo(REFUSAL_NOTE, err=True)
+    ctx.exit(1 if was_refused else 3)
+
+
+def _format_answer(answer: dict[str, Any]) -> str:
+    match answer["outcome"]:
+        case "replied":
+            return str(answer["text"])
+        case "accepted" if answer.get("ambiguous"):
+            return f"accepted; the node sent {', '.join(answer['ambiguous'])}, possibly for another request"
+        case "accepted":
+            return "accepted, no reply"
+        case "refused":
+            return "refused"
+    return f"the handler failed: {answer['error']}"
 
 
 def _invalid_request_error(answer: dict[str, Any]) -> Exception:

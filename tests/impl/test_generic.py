@@ -14,6 +14,7 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
+from checker.cli.cluster_specs import REFUSAL_NOTE
 from checker.lang import NodeProtocol, Receive, Reply, Request, Size, Sort, frozen
 from checker.lang.bounds import Durable
 from impl.cluster import local
@@ -66,7 +67,7 @@ def test_a_spec_runs_survives_kills_and_refuses_other_types(folder: Path) -> Non
         assert [response.json()["reply"]["stamp"]["number"] for response in responses] == [*range(1, 9)]
     paint = "Paint({s1: RED, n2: Colour.BLUE, s3: RED}, (1, 'none'))"
     assert run("cluster", "request", paint) == (0, "n1: Stored(stamp=Stamp(node=s1, number=0))")
-    assert run("cluster", "request", "--node", "n1", paint) == (1, "n1: refused")
+    assert run("cluster", "request", "--node", "n1", paint) == (1, f"n1: refused {REFUSAL_NOTE}")
     code, output = run("cluster", "request", '{"Put": {"number": 100}}')
     assert code == 2
     assert "Put(number=0..99); Paint(" in output
