@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import count, islice
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -16,11 +18,15 @@ from checker.cli.client_histories import check_client_history, check_objects, ex
 from checker.cli.cluster_specs import resolve_service
 from checker.cli.streams import Command, reports
 
+if TYPE_CHECKING:
+    from impl.torture.run import TortureResult
+
 LISTED = 30
 """Maximum number of faults that are listed individually."""
 CHECK_EXTRA_S = 60.0
 """Seconds allowed for checking the history, in addition to the duration of the run."""
 NONE_COMPLETED = "no operation completed"
+HISTORY_VIOLATED = "the client history has a violation"
 
 
 @click.command("torture", cls=Command, short_help="Test a cluster of real processes under faults.")
@@ -65,9 +71,9 @@ def command(
     then checks the client history and the nodes' journals. With --wipe, half of the faults are lost disks:
     the node restarts on an empty disk, must be refused, and gets its disk back.
 
-    For a service with keys or counters, the history is checked
-    against the service's own guarantees. For a spec, clients send random requests. The command checks the journals, the
-    invariants, that no handler failed, and the replies if the spec declares a consistency model.
+    For a service with keys or counters, the history is checked against the service's own guarantees. For a
+    spec, clients send random requests. The command checks the journals, the invariants, that no handler failed,
+    and the replies if the spec declares a consistency model.
 
     The folder keeps the journals, and the history for `quorate history check`. Ctrl-C ends the run early and
     checks the results so far.
@@ -76,22 +82,16 @@ def command(
     violation, or no operation completed. 3 (INCONCLUSIVE): the cluster did not recover, or a check could not
     be completed.
     """
-    import json
-
-    from checker.cli.journals import explain
     from checker.cli.watch import listening
     from checker.lang.errors import counted
-    from impl.services.store.histories import group_by_object
-    from impl.torture.run import count_completed, torture
-    from impl.torture.workloads import COUNTER, MODELS
+    from impl.torture.clients import count_completed
+    from impl.torture.run import torture
 
     folder = unused_folder(folder)
     if service != "store" and params["members"]:
         raise click.UsageError("--members needs the store: other services have fixed members")
     nodes = [f"n{number}" for number in range(1, params["nodes"] + 1)]
     service, install = resolve_service(service, constants, nodes, folder)
-    is_store = service == "store"
-    model = MODELS.get(service)
     with listening() as watch:
         run = torture(
             folder,
@@ -101,102 +101,139 @@ def command(
             install=install,
             **params,
         )
-    for name, events in (group_by_object(run.history) if is_store else {"requests": run.history}).items():
-        stem = "kv" if name == "store" else name  # the same keys, with transactions
-        (folder / f"{stem}.jsonl").write_text(
-            "".join(json.dumps(event) + "\n" for event in events), encoding="utf-8"
-        )
-    (folder / "strikes.txt").write_text("".join(f"{strike}\n" for strike in run.strikes), encoding="utf-8")
-    completed = count_completed(run.history)
-    click.echo(f"{counted(len(run.strikes), 'fault')}: {format_faults(run.strikes)}", file=reports())
-    problems: dict[int, str] = {}  # the first reason for each exit code
+    _save_run(run, folder, service)
+    faults, completed = counted(len(run.strikes), "fault"), count_completed(run.history)
+    click.echo(f"{faults}: {format_faults(run.strikes)}", file=reports())
 
-    if not completed:
-        click.echo(NONE_COMPLETED, file=reports())
-        problems[1] = NONE_COMPLETED
-    elif model:
-        problems |= _check_history(run.history, model, folder, params["seconds"], is_store=is_store)
-    declared = _check_declared(run.history, folder, params["seconds"]) if completed and not model else []
-    for verdict, code in declared:
-        click.echo(verdict, file=reports())
-        if code:
-            problems.setdefault(code, verdict.partition(":")[0])
+    checks = _RunChecks(run, folder, service, CHECK_EXTRA_S + params["seconds"])
+    if completed:
+        checks.check_history()
+    else:
+        checks.report(NONE_COMPLETED, 1, NONE_COMPLETED)
     if run.violation:
-        click.echo(run.violation, file=reports())
-        problems.setdefault(1, "the client history has a violation")
-    if not is_store and (failure := find_failed_step(folder)):
-        click.echo(failure, file=reports())
-        problems.setdefault(1, "a step of the protocol failed")
-    text, code = explain([*run.journals], None if is_store else load_spec(folder))
-    click.echo(text, file=reports())
-    if code:
-        problems.setdefault(
-            code, "a node did not follow the protocol" if is_store else "the journals violate the spec"
-        )
-    replies = "; ".join(verdict for verdict, _ in declared) or "replies were not checked"
-    checked = model or ("converged" if service == COUNTER else f"{text.splitlines()[0]}; {replies}")
+        checks.report(run.violation, 1, HISTORY_VIOLATED)
+    checks.check_nodes()
     if params["wipe"]:
-        wiped = len(run.noticed) + len(run.unnoticed)
-        click.echo(f"{len(run.noticed)} of {counted(wiped, 'wiped node')} refused", file=reports())
-        if run.unnoticed:
-            problems.setdefault(1, "a wiped node was not refused")
-        if not wiped:
-            problems.setdefault(3, "no disk was wiped")
+        checks.check_wipes()
     if params["members"] and not any(strike.startswith(("replaces", "adds")) for strike in run.strikes):
-        click.echo("no membership change happened: the run was too short", file=reports())
-    if run.failure is not None:
-        last = f" from `{run.strikes[-1]}`" if run.strikes else ""
-        click.echo(f"the cluster did not recover{last}: {run.failure}", file=reports())
-        problems.setdefault(3, "the cluster did not recover")
-    code = min(problems, default=0)  # a failure outranks an inconclusive check
-    evidence = f"{counted(len(run.strikes), 'fault')}, {counted(completed, 'operation')}"
-    exit_with_verdict(ctx, code, f"{evidence}, {problems.get(code, checked)}")
+        checks.report("no membership change happened: the run was too short")
+    checks.check_recovery()
+    code, reason = checks.conclude()
+    exit_with_verdict(ctx, code, f"{faults}, {counted(completed, 'operation')}, {reason}")
 
 
-def _check_history(
-    history: list[dict[str, Any]], model: str, folder: Path, run_s: float, *, is_store: bool
-) -> dict[int, str]:
-    """Check the client history and print the result. Returns the problem, if any, under its exit code."""
-    seconds = CHECK_EXTRA_S + run_s
-    problem, code = (
-        check_client_history(history, model, seconds)
-        if is_store
-        else check_objects({"register": history}, model, seconds)
-    )
-    click.echo(problem or f"the client history is {model}; it is in {folder}", file=reports())
-    if code == 1:
-        return {code: "the client history has a violation"}
-    return {code: "the check of the client history did not finish"} if code else {}
+def _save_run(run: TortureResult, folder: Path, service: str) -> None:
+    """Write the client history and the faults into the cluster's folder."""
+    from impl.services.store.histories import group_by_object
+
+    histories = group_by_object(run.history) if service == "store" else {"requests": run.history}
+    for name, events in histories.items():
+        stem = "kv" if name == "store" else name  # the same keys, with transactions
+        lines = "".join(json.dumps(event) + "\n" for event in events)
+        (folder / f"{stem}.jsonl").write_text(lines, encoding="utf-8")
+    (folder / "strikes.txt").write_text("".join(f"{strike}\n" for strike in run.strikes), encoding="utf-8")
 
 
-def _check_declared(history: list[dict[str, Any]], folder: Path, run_s: float) -> list[tuple[str, int]]:
-    """Return a verdict and an exit code for each consistency model that the cluster's spec declares."""
-    from checker.lang.consistency import list_consistency_models
-    from checker.tools.history import Budget, Operation, Outcome
-    from checker.tools.history.declared import check_declared
-    from impl.torture.workloads import ProtocolWorkload
+class _RunChecks:
+    """The checks of a finished run. Each prints its result, and `conclude` combines them."""
 
-    if load_spec(folder) is None:
-        return []
-    workload, invoked, operations = ProtocolWorkload(folder), {}, list[Operation]()
-    if not (models := [*list_consistency_models(type(workload.protocol)).values()]):
-        return []
-    for event in history:
-        if event["type"] == "invoke":
-            invoked[event["process"]] = event["time"]
-        elif event["type"] != "fail":
-            (request, reply), node = workload.decode(event), event.get("node")
-            outcome = Outcome.OK if reply is not None and models[0].counts(type(reply)) else Outcome.UNKNOWN
-            # A client may ask another node each time, and an unanswered request is followed by none.
-            session = (
-                f"{event['process']} at {node}" if outcome is Outcome.OK else f"pending {len(operations)}"
-            )
-            times = invoked[event["process"]], event["time"]
-            operations.append(Operation(session, "request", request, reply, node, *times, outcome))
-    return [
-        check_declared(each, operations, Budget((CHECK_EXTRA_S + run_s) / len(models)).start_meter())
-        for each in models
-    ]
+    def __init__(self, run: TortureResult, folder: Path, service: str, budget_s: float) -> None:
+        """`budget_s` is the time allowed for checking the client history."""
+        self._run = run
+        self._folder = folder
+        self._service = service
+        self._budget_s = budget_s
+        self._problems: dict[int, str] = {}  # the first one for each exit code
+        self._journal_summary = ""
+        self._reply_verdicts: list[str] = []
+
+    def report(self, text: str, code: int = 0, problem: str = "") -> None:
+        """Print a result. Unless its exit code is 0, `problem` describes it in the last line."""
+        click.echo(text, file=reports())
+        if code:
+            self._problems.setdefault(code, problem)
+
+    def check_history(self) -> None:
+        """Check the client history against the consistency model of the service or the spec."""
+        from impl.torture.workloads import MODELS
+
+        history, model = self._run.history, MODELS.get(self._service)
+        if model is None:
+            self._check_declared_models()
+            return
+        if self._service == "store":
+            text, code = check_client_history(history, model, self._budget_s)
+        else:
+            text, code = check_objects({"register": history}, model, self._budget_s)
+        problem = HISTORY_VIOLATED if code == 1 else "the check of the client history did not finish"
+        self.report(text or f"the client history is {model}; it is in {self._folder}", code, problem)
+
+    def _check_declared_models(self) -> None:
+        from checker.lang.consistency import list_consistency_models
+        from checker.tools.history import Budget
+        from checker.tools.history.declared import check_declared, list_operations
+        from impl.torture.workloads import ProtocolWorkload
+
+        if load_spec(self._folder) is None:
+            return
+        workload = ProtocolWorkload(self._folder)
+        models = [*list_consistency_models(type(workload.protocol)).values()]
+        if not models:
+            return
+        operations = list_operations(models[0], self._run.history, workload.decode)
+        for model in models:
+            meter = Budget(self._budget_s / len(models)).start_meter()
+            verdict, code = check_declared(model, operations, meter)
+            self._reply_verdicts.append(verdict)
+            self.report(verdict, code, verdict.partition(":")[0])
+
+    def check_nodes(self) -> None:
+        """Check that no step failed, and that the journals follow the protocol."""
+        from checker.cli.journals import explain
+
+        if self._service == "store":
+            spec, problem = None, "a node did not follow the protocol"
+        else:
+            if failure := find_failed_step(self._folder):
+                self.report(failure, 1, "a step of the protocol failed")
+            spec, problem = load_spec(self._folder), "the journals violate the spec"
+        text, code = explain([*self._run.journals], spec)
+        self._journal_summary = text.partition("\n")[0]
+        self.report(text, code, problem)
+
+    def check_wipes(self) -> None:
+        """Check that some node lost its disk, and that its peers refused each one that did."""
+        from checker.lang.errors import counted
+
+        refused, admitted = len(self._run.noticed), len(self._run.unnoticed)
+        text = f"{refused} of {counted(refused + admitted, 'wiped node')} refused"
+        if admitted:
+            self.report(text, 1, "a wiped node was not refused")
+        elif not refused:
+            self.report(text, 3, "no disk was wiped")
+        else:
+            self.report(text)
+
+    def check_recovery(self) -> None:
+        """Check that the cluster recovered from the last fault."""
+        if self._run.failure is not None:
+            problem = "the cluster did not recover"
+            last = f" from `{self._run.strikes[-1]}`" if self._run.strikes else ""
+            self.report(f"{problem}{last}: {self._run.failure}", 3, problem)
+
+    def conclude(self) -> tuple[int, str]:
+        """Return the exit code, and the first problem with that code or else what was checked."""
+        from impl.torture.workloads import COUNTER, MODELS
+
+        if self._problems:
+            code = min(self._problems)  # a failure outranks an inconclusive check
+            return code, self._problems[code]
+        if self._service in MODELS:
+            return 0, MODELS[self._service]
+        if self._service == COUNTER:
+            return 0, "converged"
+        replies = "; ".join(self._reply_verdicts) or "replies were not checked"
+        return 0, f"{self._journal_summary}; {replies}"
 
 
 def load_spec(folder: Path) -> type[Any] | None:
@@ -210,9 +247,6 @@ def load_spec(folder: Path) -> type[Any] | None:
 
 def find_failed_step(folder: Path) -> str | None:
     """Describe the first step that a node has logged as failed, or return None."""
-    import json
-    from contextlib import suppress
-
     from checker.frontend.display.escaping import escape
     from impl.cluster.log_file import FILE
     from impl.services.generic.node import STEP_FAILED

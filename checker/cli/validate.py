@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command
+from checker.cli.streams import Command, reports, wants_colour, width_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -91,14 +91,11 @@ def command(
     """
     from checker.cli.journals import is_journal
     from checker.cli.output import Destination
-    from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import listening, read_in_time, watching
     from checker.engine.search.budget import Budget, Meter
-    from checker.lang.model import identify
     from checker.library.constants import instantiate
     from checker.library.discovery import find
     from checker.library.node_specs import find_class
-    from checker.report.validation import render, render_batch, render_batch_json, render_json
     from checker.tools.validate.log_reader import read_log, split_by_container
     from checker.tools.validate.mapped import validate_mapped
     from checker.tools.validate.mappings import find_mapping
@@ -110,13 +107,6 @@ def command(
     has_journals = mapping is None and any(map(is_journal, logs))
     cls = find_class(spec) if has_journals else find(spec)
     _reject_conflicts(ctx.params, has_journals=has_journals)
-    if has_journals:
-        with listening() as watch:
-            text, code = read_in_time(
-                lambda: _validate_journals(cls, logs, shiviz, strict=strict), timeout, watch
-            )
-        destination.echo(text)
-        ctx.exit(code)
     node_mapping = None if mapping is None else find_mapping(cls, mapping)
 
     def validate_run(files: Sequence[str], watch: Watch[Any]) -> Validation:
@@ -128,28 +118,42 @@ def command(
             return validate_mapped(node_mapping, parsed_logs, meter)
         return validate(ValidationRequest(cls, parsed_logs, constants, skip, meter, final, strict))
 
-    stream = reports()
-    if each:
+    if has_journals:
+        with listening() as watch:
+            text, code = read_in_time(
+                lambda: _validate_journals(cls, logs, shiviz, strict=strict), timeout, watch
+            )
+    elif each:
         if node_mapping is None:
             instantiate(cls, constants)  # a mistake in -c is not an error of each log
         with watching() as watch:
             entries = _validate_each(logs, validate_run, watch)
-        if form == "json":
-            destination.echo(render_batch_json(identify(cls), entries))
-        else:
-            destination.echo(
-                render_batch(identify(cls), entries, width=width_of(stream), colour=wants_colour(stream))
-            )
-        ctx.exit(combine_exit_codes(entries))
-    with watching() as watch:
-        result = validate_run(logs, watch)
-    if trace_file is not None:
-        _save_trace(result, trace_file)
-    if form == "json":
-        destination.echo(render_json(result))
+        text, code = _format_batch(cls, entries, form), combine_exit_codes(entries)
     else:
-        destination.echo(render(result, width=width_of(stream), colour=wants_colour(stream)))
-    ctx.exit(result.exit_code)
+        with watching() as watch:
+            result = validate_run(logs, watch)
+        if trace_file is not None:
+            _save_trace(result, trace_file)
+        text, code = _format_result(result, form), result.exit_code
+    destination.echo(text)
+    ctx.exit(code)
+
+
+def _format_result(result: Validation, form: str) -> str:
+    from checker.report.validation import render, render_json
+
+    if form == "json":
+        return render_json(result)
+    return render(result, width=width_of(reports()), colour=wants_colour(reports()))
+
+
+def _format_batch(cls: type[Model[Any]], entries: Sequence[BatchEntry], form: str) -> str:
+    from checker.lang.model import identify
+    from checker.report.validation import render_batch, render_batch_json
+
+    if form == "json":
+        return render_batch_json(identify(cls), entries)
+    return render_batch(identify(cls), entries, width=width_of(reports()), colour=wants_colour(reports()))
 
 
 def _reject_conflicts(given: Mapping[str, Any], *, has_journals: bool) -> None:
@@ -215,13 +219,13 @@ def _validate_journals(
         steps = write_shiviz(journals, cls, shiviz)
         click.echo(f"{steps:,} steps are in {shiviz}", err=True)
     report = check_journals(journals, cls)
-    code = int(report.failure is not None)
-    if report.failure is None:
+    if report.failure is not None:
+        code, evidence, details = 1, report.failure, [report.text]
+    else:
+        code = 0
         evidence, *details = report.text.splitlines()  # a summary, then any gaps in the journals
         if strict and report.is_partial:
             code, evidence = 3, f"{evidence}; --strict requires a complete check"
-    else:
-        evidence, details = report.failure, [report.text]
     return "\n".join([*details, format_verdict_line(code, evidence), ""]), code
 
 

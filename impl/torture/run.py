@@ -27,8 +27,6 @@ from impl.torture.recovery import NoRecovery, check_all_running, wait_for_progre
 from impl.torture.watcher import Watcher
 from impl.torture.workloads import choose_workload
 
-__all__ = ["TortureResult", "count_completed", "create_links", "torture"]
-
 CALM_S = 2.0
 """Seconds for which clients keep running after the last fault."""
 PROGRESS_S = 60.0

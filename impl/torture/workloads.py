@@ -103,6 +103,7 @@ class ProtocolWorkload(Workload):
                 instead=f"Use `quorate cluster simulate {self._service}`.",
             )
         self._types, self.protocol = service.types, service.types.protocol
+        self._ids = RequestIds(service.types)
 
     def connect(self, number: int) -> list[StoreClient]:
         return [StoreClient(self._folder, 0.1, node) for node in self._nodes]
@@ -126,7 +127,7 @@ class ProtocolWorkload(Workload):
 
     def decode(self, event: Event) -> tuple[Any, Any]:
         """Return the request of an event, and its reply or else None. Both get the id 0, since the node chose its own."""
-        types, ids = self._types, RequestIds(self._types)
+        types, ids = self._types, self._ids
         request = parse_value(types, event["value"], types.command)
         if "reply" not in event.get("response", ()):
             return ids.with_id(request, 0), None
@@ -261,7 +262,9 @@ def _execute_transaction(store: StoreClient, transaction: op.Transact) -> op.Ans
     puts = {write.key: write.value for write in transaction.writes if write.value is not None}
     answer = store.transact(transaction.conditions, puts, get=transaction.reads, lease_ms=lease_ms).json()
     raw_entries = [answer["entries"][key] for key in transaction.reads]
-    entries = tuple(entry and op.Entry(entry["value"].encode(), entry["revision"]) for entry in raw_entries)
+    entries = tuple(
+        op.Entry(entry["value"].encode(), entry["revision"]) if entry else None for entry in raw_entries
+    )
     if "failed" in answer:
         failed = tuple((each["condition"] - 1, each["revision"]) for each in answer["failed"])
         return op.Unmet(failed, entries)

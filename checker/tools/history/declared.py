@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any
 
 from checker.engine.search.budget import Meter, OutOfBudget
@@ -10,7 +10,7 @@ from checker.frontend.display.show import show
 from checker.lang import world
 from checker.lang.consistency import Causal, Consistency, Linearizable
 from checker.tools.history.objects import NO, Deferral, OperationStep, SequentialObject
-from checker.tools.history.operations import Operation, split_pending
+from checker.tools.history.operations import Operation, Outcome, split_pending
 from checker.tools.history.orders import ProcessOrder, RealTime
 from checker.tools.history.search import build_problem, search
 from checker.tools.history.shrink import SHRINKING_S, shrink
@@ -22,7 +22,10 @@ MAX_CAUSAL = 7
 class _Declared(SequentialObject):
     """A spec's sequential class. An operation's `value` is its request, and its `result` the reply. States are numbered."""
 
-    name, operations, deferral, start = "declared", ("request",), Deferral.ORDERED, 0
+    name = "declared"
+    operations = ("request",)
+    deferral = Deferral.ORDERED
+    start = 0
 
     def __init__(self, model: Consistency, *, is_greedy: bool = False) -> None:
         """If it `is_greedy`, a search takes a step that changes nothing at once. That may miss an order."""
@@ -60,6 +63,31 @@ class _Declared(SequentialObject):
         return repr(operation.value)
 
 
+def list_operations(
+    model: Consistency, events: Sequence[Mapping[str, Any]], decode: Callable[[Any], tuple[Any, Any]]
+) -> list[Operation]:
+    """Turn the events of a cluster's clients into operations, and omit the requests that had no effect.
+
+    `decode` returns the request of a completion event, and its reply or else None.
+    """
+    invoked_at: dict[Any, float] = {}
+    operations: list[Operation] = []
+    for event in events:
+        client, node = event["process"], event.get("node")
+        if event["type"] == "invoke":
+            invoked_at[client] = event["time"]
+        elif event["type"] != "fail":
+            request, reply = decode(event)
+            # A client may ask another node each time, and an unanswered request is the last of its session.
+            if reply is not None and model.counts(type(reply)):
+                session, outcome = f"{client} at {node}", Outcome.OK
+            else:
+                session, outcome = f"pending {len(operations)}", Outcome.UNKNOWN
+            times = invoked_at[client], event["time"]
+            operations.append(Operation(session, "request", request, reply, node, *times, outcome))
+    return operations
+
+
 def check_declared(model: Consistency, operations: Sequence[Operation], meter: Meter) -> tuple[str, int]:
     """Return a verdict in words, and its exit code. The `key` of an operation is the node that was asked."""
     completed, pending = split_pending(operations)
@@ -90,7 +118,7 @@ def check_declared(model: Consistency, operations: Sequence[Operation], meter: M
 def _check_causal(model: Consistency, operations: Sequence[Operation]) -> tuple[str, int]:
     """A prefix in real time includes every request that its replies can depend on."""
     first = sorted(operations, key=lambda each: each.called)
-    end = first[MAX_CAUSAL].called if first[MAX_CAUSAL:] else float("inf")
+    end = first[MAX_CAUSAL].called if len(first) > MAX_CAUSAL else float("inf")
     first = first[:MAX_CAUSAL]
     history = tuple(
         world.Operation(
