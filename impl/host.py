@@ -240,7 +240,9 @@ class Host:
             self._schedule_heartbeats(writing, until)
 
     def _send_all(self, instance: Instance, sent: Sequence[Send[Any, Any]]) -> None:
-        for effect in () if self.halted else sent:
+        if self.halted:
+            return
+        for effect in sent:
             self._send(self._names[effect.to], instance, effect.message)
 
     async def inputs(self) -> Sequence[Input]:

@@ -45,7 +45,8 @@ def check_objects(
             parse_event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)
         ]
         result = judge(pair_events(parsed).operations, object=name, model=model, budget=Budget(seconds))
-        is_vacuous &= not result.holds or bool(result.warnings)
+        if result.holds and not result.warnings:
+            is_vacuous = False
         if result.holds or result.says_nothing:
             continue
         message = f"what clients saw of the {name}: {result.words}"

@@ -47,7 +47,11 @@ def command() -> None:
     help="The number of nodes, all on this machine.",
 )
 @click.option(
-    "--node", "places", multiple=True, metavar="NAME=HOST", help="A node and its host. Repeat for each node."
+    "--node",
+    "node_hosts",
+    multiple=True,
+    metavar="NAME=HOST",
+    help="A node and its host. Repeat for each node.",
 )
 @click.option(
     "--service",
@@ -66,7 +70,7 @@ def init(
     ctx: click.Context,
     folder: Path,
     count: int,
-    places: tuple[str, ...],
+    node_hosts: tuple[str, ...],
     service: str,
     constants: tuple[str, ...],
     source: str | None,
@@ -74,10 +78,10 @@ def init(
     """Create a cluster, with its certificates and token."""
     from impl.cluster.creation import make
 
-    if places and ctx.get_parameter_source("count") is not ParameterSource.DEFAULT:
+    if node_hosts and ctx.get_parameter_source("count") is not ParameterSource.DEFAULT:
         _refuse_both(count)
-    hosts = dict(_parse_node(text) for text in places)
-    if len(hosts) < len(places):
+    hosts = dict(_parse_node(text) for text in node_hosts)
+    if len(hosts) < len(node_hosts):
         raise click.UsageError("node names must be unique")
     nodes = [*hosts] or [f"n{number}" for number in range(1, count + 1)]
     service, install = resolve_service(service, constants, nodes, folder)
@@ -139,8 +143,8 @@ def start(folder: Path, names: tuple[str, ...], foreground: bool) -> None:
         if not majority_warning(collect_status(folder)):
             leader_in_time(folder)
     refused = local.refusals(folder, nodes)
-    if run := [name for name in nodes if name not in refused]:
-        _say(f"{', '.join(run)}: running")
+    if running := [name for name in nodes if name not in refused]:
+        _say(f"{', '.join(running)}: running")
     for name, why in refused.items():
         click.echo(f"{name}: was refused, since it {why}", err=True)
     click.get_current_context().exit(1 if refused else 0)
@@ -234,7 +238,9 @@ def _format_table(rows: list[dict[str, Any]]) -> str:
 
 def _format_cell(value: Any) -> str:
     """Format a table cell, using a hyphen for a missing value."""
-    return ", ".join(value) or "-" if isinstance(value, list) else "-" if value is None else str(value)
+    if value is None or value == []:
+        return "-"
+    return ", ".join(value) if isinstance(value, list) else str(value)
 
 
 def _say(text: str) -> None:

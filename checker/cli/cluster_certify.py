@@ -23,7 +23,7 @@ def certify(folder: Path, names: tuple[str, ...], new_authority: bool, drop_old_
     from impl.cluster import authorities, local, settings
     from impl.cluster.certificates import renew
 
-    if new_authority + drop_old_authority + bool(names) > 1:
+    if [new_authority, drop_old_authority, bool(names)].count(True) > 1:
         raise click.UsageError("run each step as a separate command: give either one option or node names")
     cluster = settings.read(folder)
     if new_authority:

@@ -11,6 +11,7 @@ from checker.cli.streams import Command, reports
 
 if TYPE_CHECKING:
     from checker.frontend.declared import Action, Declaration, Refinement, Temporal
+    from checker.frontend.display.process_view import ProcessView
     from checker.frontend.parameters import Parameter
     from checker.lang.types import FiniteType
     from checker.report.text import Section
@@ -75,7 +76,9 @@ def _list_companions(spec: str, cls: type[Any]) -> list[Section]:
     from checker.library.references import find_proof_file, list_proofs, list_references
     from checker.report.text import Section
 
-    proofs = [*list_proofs(spec), *map(str, filter(None, [find_proof_file(spec)]))]
+    proofs = list_proofs(spec)
+    if proof_file := find_proof_file(spec):
+        proofs.append(str(proof_file))
     rows = [(name, "has the lemmas") for name in proofs]
     if any(reference.spec == spec for reference in list_references()):
         rows.append((f"quorate prove {spec} --any-size", "uses them" if proofs else "derives all lemmas"))
@@ -120,7 +123,8 @@ def write_graph(declaration: Declaration, file: str, max_states: int | None) -> 
     else:
         view = ProcessView(declaration)
         nodes = tuple(evolve(node, state=view.visible(node.state)) for node in graph.nodes)
-        write_file(file, (render if is_drawing else render_dot)(evolve(graph, nodes=nodes)))
+        visible = evolve(graph, nodes=nodes)
+        write_file(file, render(visible) if is_drawing else render_dot(visible))
     steps = graph.steps if is_drawing else graph.edges
     click.echo(f"{len(graph.nodes)} states and {len(steps)} steps are in {file}", err=True)
 
@@ -138,7 +142,6 @@ def build_sections(declaration: Declaration) -> list[Section]:
 
     view = ProcessView(declaration)
     actions = [action for action in declaration.actions if action.name not in view.steps]
-    steps = [(view.names_of(a.name)[0], a.name) for a in declaration.actions if a.name in view.steps]
     fields, initial = view.state_type.fields, [(_format_signature(a), a.doc) for a in declaration.initial]
     final, tabulated_rows = declaration.final, {}
     if declaration.tabulation is not None:
@@ -161,14 +164,7 @@ def build_sections(declaration: Declaration) -> list[Section]:
         f"state: {declaration.state}": [(name, _format_type(kind)) for name, kind in fields],
         "initial states": initial,
         "actions": [(_format_signature(a), a.doc) for a in actions],
-        **{
-            f"process {process.name}{f'({process.identity})' if process.identity else ''}": list(
-                dict.fromkeys(
-                    (short, view.label(name)) for short, name in steps if view.steps[name].process == process
-                )
-            )
-            for process in (view.lowering.processes if view.lowering else ())
-        },
+        **_list_process_steps(declaration, view),
         **tabulated_rows,
         "always": [(p.name, p.doc) for p in declaration.properties if p.kind == "always"],
         "always, for every step": [(p.name, p.doc) for p in declaration.properties if p.kind == "step"],
@@ -184,6 +180,20 @@ def build_sections(declaration: Declaration) -> list[Section]:
         "refines": [(_format_refinement(r), r.doc) for r in declaration.refinements],
     }
     return [Section(title, tuple(entries)) for title, entries in rows.items() if entries]
+
+
+def _list_process_steps(declaration: Declaration, view: ProcessView) -> dict[str, list[tuple[str, str]]]:
+    """Return a row for each step of each process, under the title of the process."""
+    if not view.lowering:
+        return {}
+    steps = [action.name for action in declaration.actions if action.name in view.steps]
+    rows_by_title = {}
+    for process in view.lowering.processes:
+        identity = f"({process.identity})" if process.identity else ""
+        own_steps = [name for name in steps if view.steps[name].process == process]
+        rows = [(view.names_of(name)[0], view.label(name)) for name in own_steps]
+        rows_by_title[f"process {process.name}{identity}"] = list(dict.fromkeys(rows))
+    return rows_by_title
 
 
 def _format_type(kind: FiniteType) -> str:
@@ -218,7 +228,8 @@ def _list_fairness(declaration: Declaration) -> list[tuple[str, str]]:
 def _format_refinement(refinement: Refinement) -> str:
     """Format a refinement with the constants that it sets: `Voting(max_ballot = rounds - 1) by as_voting`."""
     assignments = ", ".join(f"{name} = {text}" for name, text in refinement.given)
-    return f"{refinement.abstract.__name__}{assignments and f'({assignments})'} by {refinement.name}"
+    arguments = f"({assignments})" if assignments else ""
+    return f"{refinement.abstract.__name__}{arguments} by {refinement.name}"
 
 
 def _format_parameter(parameter: Parameter) -> str:

@@ -49,8 +49,10 @@ class Unanswered(Exception):
     def __init__(
         self, why: str, *, done: bool | None = None, runs: str = "", has_majority: bool = False
     ) -> None:
-        is_repeated = why.removeprefix("last error: ") in runs
-        super().__init__(runs if is_repeated else f"{runs}; {why}" if runs else why)
+        if why.removeprefix("last error: ") in runs:
+            super().__init__(runs)
+        else:
+            super().__init__(f"{runs}; {why}" if runs else why)
         self.done = done
         self.runs = runs
         self.has_majority = has_majority
@@ -224,35 +226,33 @@ class Client:
                     response.read()
             except httpx.TransportError as error:
                 why = "connection refused" if note_refusal(refused, first, error) else str(error)
-                maybe_done |= not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
+                if not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
+                    maybe_done = True
                 if self.reload():
                     refused.clear()
             else:
                 refused.clear()
-                earlier = newer and (is_unknown_path(response) or _appends_slash(response))
-                had_no_effect = response.status_code in {307, 503} or earlier or is_refusal(response)
-                if response.status_code < 500 and not had_no_effect:
-                    if STAY_HEADER in response.headers:  # fixed endpoints do not tell the service
-                        self._stay_at(first)
-                    return response
-                maybe_done |= not had_no_effect
-                if earlier:
+                is_outdated = newer and (is_unknown_path(response) or _appends_slash(response))
+                was_declined = response.status_code in {307, 503} or is_outdated or is_refusal(response)
+                if not was_declined:
+                    if response.status_code < 500:
+                        if STAY_HEADER in response.headers:  # fixed endpoints do not tell the service
+                            self._stay_at(first)
+                        return response
+                    maybe_done = True
+                if is_outdated:
                     outdated.add(self._name_of(first))
+                elif response.status_code == 307:
+                    why = self._follow_redirect(response)
                 elif response.status_code == 504:
                     why = "the request timed out"
                 else:
-                    why = (
-                        self._follow_redirect(response)
-                        if response.status_code == 307
-                        else error_message(response)
-                    )
+                    why = error_message(response)
                 if response.status_code == 307 and len(self._order) == 1:
                     raise Unanswered(
                         f"this node is not the leader: {why}", done=None if maybe_done else False
                     )
-            with self._lock.get():
-                if self._order[0] == first:
-                    self._order = [*self._order[1:], first]
+            self._move_last(first)
             time.sleep(0.02)
         had_no_effect = method == "GET" or not maybe_done  # a read has no effect
         if outdated and had_no_effect:
@@ -260,6 +260,12 @@ class Client:
         elif not self.node:
             why = f"last error: {why}"
         raise self.unanswered(why, done=False if had_no_effect else None)
+
+    def _move_last(self, url: str) -> None:
+        """Try a node last from now on, unless a redirect or another thread has already chosen the next one."""
+        with self._lock.get():
+            if self._order[0] == url:
+                self._order = [*self._order[1:], url]
 
     def _stay_at(self, url: str) -> None:
         """Send all further requests to one node."""

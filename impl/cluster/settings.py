@@ -135,8 +135,10 @@ def check_names(plain: dict[str, Any]) -> None:
     if isinstance(nodes, dict):
         tables += [(f"cluster.nodes[{name!r}]", node, NodeSettings) for name, node in nodes.items()]
     for where, table, kind in tables:
+        if not isinstance(table, dict):
+            continue
         known = [field.name for field in fields(kind)]
-        for name in table if isinstance(table, dict) else ():
+        for name in table:
             if name not in known:
                 hint = nearest(name.lower(), known)
                 raise ValueError(f"there is no setting `{name}`; {hint.rstrip('.')} @ {where}.{name}")

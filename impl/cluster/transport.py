@@ -99,6 +99,7 @@ def _is_loopback(host: str) -> bool:
 
 def _build_failure(proxy: str, cause: object, *, had_no_effect: bool = True) -> ProxyFailure:
     address = proxy.partition("://")[2].rpartition("@")[2].rstrip("/")  # without the password
-    return (_NotForwarded if had_no_effect else ProxyFailure)(
+    error_class = _NotForwarded if had_no_effect else ProxyFailure
+    return error_class(
         f"a request through the proxy {address} has failed ({cause}); to bypass it, list the nodes' hosts in NO_PROXY"
     )

@@ -50,8 +50,9 @@ class Draining:
                 message = {**message, "headers": [*common_headers(), *message["headers"], *closing]}
             await send(message)
 
+        serve = self._refuse if self.leaving else self._app
         try:
-            await (self._refuse if self.leaving else self._app)(scope, receive, send_with_headers)
+            await serve(scope, receive, send_with_headers)
         finally:
             scope["state"][ANSWERED]()
 

@@ -208,8 +208,8 @@ def create_server(address: Address, application: Any, stem: Path | None) -> Serv
         ws="none",
         proxy_headers=False,
         timeout_keep_alive=KEEP_ALIVE_S,
-        ssl_certfile=stem and stem.with_suffix(".pem"),
-        ssl_keyfile=stem and stem.with_suffix(".key"),
+        ssl_certfile=stem.with_suffix(".pem") if stem else None,
+        ssl_keyfile=stem.with_suffix(".key") if stem else None,
     )
     listener = socket.create_server(
         (address.host, address.port), family=address.family, backlog=config.backlog

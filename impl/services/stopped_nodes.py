@@ -121,7 +121,7 @@ def read_stopped(folders: Sequence[Path]) -> Recovered:
         for node in nodes
         if node.is_whole and len({born for other in nodes for born in other.memories.get(node.label, ())}) < 2
     )
-    recovered = (_select_best if nodes[0].service == "store" else _merge)(nodes, intact)
+    recovered = _select_best(nodes, intact) if nodes[0].service == "store" else _merge(nodes, intact)
     return evolve(
         recovered, caveats=[*(f"{e.problem.what}: {e.problem.why}" for e in errors), *recovered.caveats]
     )

@@ -72,7 +72,8 @@ def has_lost_writes(log: Path, known: WalExtent = WalExtent()) -> bool:
     with log.open("rb") as file:
         header = file.read(HEADER.size)
         magic, _, page_size, _, *salts, first, second = HEADER.unpack(header)
-        valid_frames, broken, ended, before = 0, False, False, (first, second)
+        valid_frames, before = 0, (first, second)
+        broken = ended = False
         for _ in range((log.stat().st_size - HEADER.size) // (FRAME.size + page_size)):
             head_in_one_sector = file.tell() % SECTOR <= SECTOR - FRAME.size
             head, page = file.read(FRAME.size), file.read(page_size)
@@ -84,9 +85,10 @@ def has_lost_writes(log: Path, known: WalExtent = WalExtent()) -> bool:
             elif commit_size or not broken:
                 # Each checksum continues the previous one, so a match shows that this frame is complete and follows that one.
                 checksum_matches = wal_checksum(magic, before, head[:8] + page) == (first, second)
-                broken |= not checksum_matches
+                broken = broken or not checksum_matches
                 ended = broken and commit_size > 0 and (checksum_matches or head_in_one_sector)
-            valid_frames += not broken
+            if not broken:
+                valid_frames += 1
             before = first, second
     return known.salts == header[16:24].hex() and valid_frames < known.frames
 

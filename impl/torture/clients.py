@@ -65,8 +65,9 @@ class Clients:
                 except Unanswered as error:
                     completion = {**request, "type": "info" if error.done is None else "fail"}
                 else:
-                    with self._lock:
-                        self._answers += completion["type"] != "info"
+                    if completion["type"] != "info":
+                        with self._lock:
+                            self._answers += 1
                 self.note({**completion, "process": process})
                 if completion["type"] == "info":  # it may still take effect, so continue as a new process
                     process = self._new_process_id()

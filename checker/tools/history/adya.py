@@ -195,7 +195,9 @@ class DependencyGraph:
                 why = f"the lists that were read in {name} contradict each other"
                 self._report("incompatible-order", why, reader, witness)
                 consistent = False
-            for value in values[len(first) :] if reader == witness or not consistent else ():
+            if consistent and reader != witness:
+                continue  # its values are a prefix of those of the witness
+            for value in values[len(first) :]:
                 if (key, value) not in self._writers:
                     self._report_unwritten(key, value, reader)
                     consistent = False
@@ -258,7 +260,12 @@ class DependencyGraph:
                 )
                 why = f"{first_update} and {second_update} read the same version of {name}, and both wrote to it"
                 self._report("lost-update", why, *updaters[:2])
-            later = [following[version]] if version in following else unseen if version == last else updaters
+            if version in following:
+                later = [following[version]]
+            elif version == last:
+                later = unseen
+            else:
+                later = updaters
             self._add_anti_dependencies(key, readers, later, witness)
 
     def _add_anti_dependencies(

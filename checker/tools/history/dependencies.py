@@ -139,7 +139,8 @@ class _Dependencies:
                 if len(set(access.wrote)) < len(access.wrote):
                     raise _DuplicateWrite
         for key, indices in keys.items():
-            (self._add_list_edges if key in spec.lists else self._add_register_edges)(key, indices, meter)
+            add_edges = self._add_list_edges if key in spec.lists else self._add_register_edges
+            add_edges(key, indices, meter)
 
     def _first(self, key: Hashable) -> tuple[Hashable, ...]:
         first: Any = self._spec.first(key)
@@ -196,15 +197,14 @@ class _Dependencies:
                     self._add_edge(
                         source, index, f"the second read {format_value(observed[-1])} in {format_value(key)}"
                     )
-                for later in [following[source]] if source in following else unseen:
+                later_writers = [following[source]] if source in following else unseen
+                for later in later_writers:
                     meter.tick()
                     self._add_anti_dependency(index, later, key)
-        for later in unseen if last >= 0 else []:
-            self._add_edge(
-                last,
-                later,
-                f"what the second appended to {format_value(key)} was not there when others read it",
-            )
+        if last >= 0:
+            why = f"what the second appended to {format_value(key)} was not there when others read it"
+            for later in unseen:
+                self._add_edge(last, later, why)
 
     def _add_anti_dependency(self, reader: int, writer: int, key: Hashable) -> None:
         value = self.touched[writer][key].wrote[0]
@@ -282,7 +282,8 @@ class _Conflict:
         """Return the edge that moves the conflicting writer the shorter distance in the current order."""
         to_source = where[self.other] - where[self.read.source]
         to_reader = where[self.read.index] - where[self.other]
-        return self.sides[to_reader < to_source]
+        before_source, after_reader = self.sides
+        return after_reader if to_reader < to_source else before_source
 
 
 class _Search:

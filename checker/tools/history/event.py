@@ -170,7 +170,7 @@ def is_micro_op(step: Any) -> bool:
 
 
 def _wants_value(kind: str, f: str) -> bool:
-    return f in (QUERIES if kind == "ok" else WITH_ARGUMENT if kind == "invoke" else ())
+    return (kind == "ok" and f in QUERIES) or (kind == "invoke" and f in WITH_ARGUMENT)
 
 
 def _strip_colon(name: Any) -> Any:

@@ -152,19 +152,19 @@ class _Pairing:
     def _build_operation(
         self, called: int, call: Event, returned: int | None = None, response: Event | None = None
     ) -> Operation:
-        known = response is not None and response.type != "info"
+        answer = None if response is None or response.type == "info" else response
         return Operation(
-            self.renamed.get(call.process, call.process),
-            call.f,
-            call.value,
-            response.value if response and known else None,
-            call.key,
-            called,
-            returned if known else None,
-            Outcome(response.type) if response and known else Outcome.UNKNOWN,
-            call.version,
-            response.version if response and known else None,
-            call.at,
+            process=self.renamed.get(call.process, call.process),
+            f=call.f,
+            value=call.value,
+            result=answer.value if answer else None,
+            key=call.key,
+            called=called,
+            returned=returned if answer else None,
+            outcome=Outcome(answer.type) if answer else Outcome.UNKNOWN,
+            expects=call.version,
+            version=answer.version if answer else None,
+            at=call.at,
             final=call.final or (response is not None and response.final),
         )
 

@@ -31,7 +31,9 @@ def split_independent(
     for index, op in enumerate(operations):
         keys = [key for _, key, _ in op.value] if object_name == "transactions" else [op.key]
         shared: list[Hashable] = [("key", same(key)) for key in keys]
-        for resource in [*shared, ("process", op.process)] if by_process else shared:
+        if by_process:
+            shared.append(("process", op.process))
+        for resource in shared:
             parents[find_root(index)] = find_root(first_user.setdefault(resource, index))
     groups: defaultdict[int, list[Operation]] = defaultdict(list)
     for index, op in enumerate(operations):

@@ -115,7 +115,8 @@ def collect_intervals(intervals: Sequence[Interval]) -> History:
     for op in sorted((each.operation for each in intervals), key=lambda op: (op.called, op.until)):
         count = crashes[op.process]
         history.append(evolve(op, process=f"{op.process}/{count + 1}") if count else op)
-        crashes[op.process] += not op.known
+        if not op.known:
+            crashes[op.process] += 1
     ignored = dict.fromkeys(f"`{name}`" for each in intervals for name in each.ignored)
     notes = (f"these fields were ignored: {', '.join(ignored)}",) if ignored else ()
     # In Porcupine's key-value model a missing key reads as "", as a `text` does.
@@ -124,9 +125,11 @@ def collect_intervals(intervals: Sequence[Interval]) -> History:
 
 def _parse_fields(raw: Any, known: Sequence[str], at: Location) -> tuple[dict[str, Any], list[str]]:
     """Return the known fields of an object, and the names of the others. Any other value has no fields."""
+    if not isinstance(raw, dict):
+        return {}, []
     fields: dict[str, Any] = {}
     others = []
-    for name, value in raw.items() if isinstance(raw, dict) else ():
+    for name, value in raw.items():
         if name.lower() in fields:
             raise _operation_error(f"the field `{name}` is given twice", at)
         if name.lower() in known:

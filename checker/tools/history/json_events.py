@@ -42,7 +42,8 @@ def json_events(text: str, name: str) -> Iterator[Event | Interval]:
             raise BadJson("unexpected text after the end of the history", rest)
         if member is None and any(is_interval(first) for first, _ in islice(log.read_values(), 1)):
             log = JsonLog(text, lambda field: field.lower() in INTERVAL_FIELDS)
-        for value, offset in log.read_values() if member is None else log.read_member(member):
+        values = log.read_values() if member is None else log.read_member(member)
+        for value, offset in values:
             at = locate(offset)
             yield parse_interval(value, at) if is_interval(value) else parse_event(value, at, strict=True)
     except BadJson as error:

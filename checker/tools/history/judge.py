@@ -104,19 +104,19 @@ def check_history(
             outcome = case.explain(outcome, meter)
         extra_notes = (*extra_notes, *case.notes(outcome, meter))
     return Judgement(
-        model,
-        name,
-        object is None,
-        _verdict(outcome),
-        history,
-        len(case.keys),
-        meter.seconds - start,
-        outcome if isinstance(outcome, Violation) else None,
-        outcome if isinstance(outcome, str) else None,
-        (*notes, *extra_notes),
-        notation,
-        outcome in (NOTHING_CERTAIN, NOTHING_ASKED),
-        _warn_of_few_answers(history) if outcome is None else (),
+        model=model,
+        object=name,
+        inferred=object is None,
+        verdict=_verdict(outcome),
+        operations=history,
+        keys=len(case.keys),
+        seconds=meter.seconds - start,
+        violation=outcome if isinstance(outcome, Violation) else None,
+        unknown=outcome if isinstance(outcome, str) else None,
+        notes=(*notes, *extra_notes),
+        notation=notation,
+        says_nothing=outcome in (NOTHING_CERTAIN, NOTHING_ASKED),
+        warnings=_warn_of_few_answers(history) if outcome is None else (),
     )
 
 
@@ -268,7 +268,9 @@ class _Case:
             if self.model in WEAK_ISOLATION:
                 return isolation.prefer_worst(violation, self.model)
             return isolation.name_anomaly(violation, self.model, self._impossible(isolation.spec, meter))
-        for group in self.keys.values() if self.name == "set" and self.model in IN_REAL_TIME else ():
+        if self.name != "set" or self.model not in IN_REAL_TIME:
+            return violation
+        for group in self.keys.values():
             spec = self.make(group)
             reads = sorted((op for op in group if op.f == "read" and op.known), key=lambda op: op.called)
             if isinstance(spec, Set) and spec.grows and (lost := find_lost_values(spec, group, reads[-1:])):
@@ -279,8 +281,9 @@ class _Case:
         # A key that only failed transactions append to is a list too, unless they do not fit the history.
         with suppress(CallError):
             spec = Transactions([*self.operations, *self.failed], self.initial)
-            for op in self.operations if self.failed else ():
-                spec.accesses(op)
+            if self.failed:
+                for op in self.operations:
+                    spec.accesses(op)
             return Isolation(spec, self.operations, self.failed, meter)
         return Isolation(Transactions(self.operations, self.initial), self.operations, (), meter)
 
@@ -398,9 +401,8 @@ class _Case:
             return self._shrink(anomaly, product, meter) if quick and not anomaly.minimal else anomaly
         if self.model == "sequential" and issubclass(OBJECTS[self.name], Cell):
             with suppress(OutOfBudget), meter.share(2):
-                if (
-                    causal := find_causal_violation(self.operations, self._initial_values(), meter)
-                ) is not None:
+                causal = find_causal_violation(self.operations, self._initial_values(), meter)
+                if causal is not None:
                     return self._shrink(causal, product, meter)
         return self._search(product, strict.refuted, meter)
 

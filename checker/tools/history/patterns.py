@@ -115,7 +115,9 @@ def _possible_writers(
         writes[key, same(initial.get(key))].append(None)
     writers: dict[int, list[int | None]] = {}
     for index, op in enumerate(operations[:completed_count]):
-        for value in () if is_rejected(op) else values_read(op):
+        if is_rejected(op):
+            continue
+        for value in values_read(op):
             writers[index] = writes[same(op.key), value]
             if value in values_written(op):
                 writers[index] = [write for write in writers[index] if write != index]

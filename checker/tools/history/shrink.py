@@ -67,7 +67,8 @@ def shrink(
                 kept = fewer
             else:
                 index += size
-                minimal = minimal and (violates is not None or size > 1)
+                if violates is None and size == 1:  # undecided, so this operation may not be needed
+                    minimal = False
         if size == 1:
             return Core(_in_order(kept), minimal)
         size //= 2

@@ -87,7 +87,8 @@ def linearize_by_zones(
     placed.sort(key=lambda placement: placement[:2])
     order: list[Operation] = []
     for _, _, group in placed:
-        order += [] if group.write is None else [group.write]
+        if group.write is not None:
+            order.append(group.write)
         order += sorted(group.reads, key=attrgetter("called"))
     return tuple(order)
 

@@ -49,7 +49,7 @@ def migrate(declaration: Declaration, recorded: RecordedTrace) -> RecordedTrace:
     if not paths:
         return recorded
     groups = next(iter(paths.values()))
-    loop = recorded.loop and sum(map(len, groups[1 : recorded.loop + 1]))
+    loop = None if recorded.loop is None else sum(map(len, groups[1 : recorded.loop + 1]))
     return evolve(recorded, steps=tuple(step for group in groups for step in group), loop=loop)
 
 
@@ -111,5 +111,6 @@ def _keys(data: Any) -> Iterator[str]:
     if isinstance(data, dict):
         yield from data
         data = list(data.values())
-    for item in data if isinstance(data, list) else ():
-        yield from _keys(item)
+    if isinstance(data, list):
+        for item in data:
+            yield from _keys(item)

@@ -170,7 +170,7 @@ def _convert_itf(data: dict[str, Any]) -> dict[str, Any]:
     return {
         "spec": meta.get("source", ""),
         "constants": _parse_meta_object(meta.get("constants", {}), "#meta.constants"),
-        "property": meta.get("property", match and match[1]),
+        "property": meta.get("property", match[1] if match else None),
         "steps": steps,
         "loop": loop,
     }

@@ -179,29 +179,27 @@ class _Replayer:
         if self.behaviour and self.declaration.adapter is not None:
             before = self.behaviour[-1].state
             for index, name in enumerate(self.system.action_names):
-                for _, after in (
-                    self.system.transitions(index, before) if step["action"] in (name, None) else ()
-                ):
-                    self.system.fault(after, before)
+                if step["action"] in (name, None):
+                    for _, after in self.system.transitions(index, before):
+                        self.system.fault(after, before)
 
     def _finish(self, divergence: Divergence | None) -> Replay:
         steps, followed = len(self.recorded.steps) - 1, len(self.behaviour) - 1
         if self.declaration.tabulation is not None:  # steps may have been added or dropped
             followed = steps if divergence is None else divergence.step - 1
+        name = self.recorded.property
         return Replay(
-            self.declaration.name,
-            steps,
-            max(followed, 0),
-            divergence,
-            ()
-            if divergence
-            else conclusion(self.declaration, self.behaviour, self.recorded.property, self.loop),
-            self.loop,
-            () if divergence else self._describe_loop(),
-            tuple(self.behaviour),
-            self.recorded.property,
-            is_violated(self.declaration, self.behaviour, self.recorded.property),
-            self.declaration,
+            model=self.declaration.name,
+            steps=steps,
+            followed=max(followed, 0),
+            divergence=divergence,
+            conclusion=() if divergence else conclusion(self.declaration, self.behaviour, name, self.loop),
+            loop=self.loop,
+            round=() if divergence else self._describe_loop(),
+            behaviour=tuple(self.behaviour),
+            name=name,
+            reproduced=is_violated(self.declaration, self.behaviour, name),
+            declaration=self.declaration,
         )
 
     def _match_initial(self, state: State | None) -> Divergence | None:

@@ -111,7 +111,9 @@ def align_step(
     for before, path in paths:
         if (arguments := match(before)) is not None:
             return [*path, (index, arguments)]
-        for action, values, after in system.successors(before) if len(path) < MAX_ADDED_STEPS else ():
+        if len(path) >= MAX_ADDED_STEPS:
+            continue
+        for action, values, after in system.successors(before):
             is_own = action == own and values[:-1] == wanted[:-1]
             if is_own and _is_mergeable(values[-1]):
                 paths.append((after, [*path, (action, values)]))

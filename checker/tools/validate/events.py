@@ -89,9 +89,10 @@ def instantiate_from_logs(
         recorded = {name: value.data for name, value in constants.items()}
         return instantiate_recorded(cls, recorded, assignments)
     except CallError as error:
-        for value in constants.values():
-            raise with_location(error, LogValue(None, value.line, ("constants",)).at) from None
-        raise
+        if not constants:
+            raise
+        header = next(iter(constants.values())).line
+        raise with_location(error, LogValue(None, header, ("constants",)).at) from None
 
 
 def collect_constants(logs: Sequence[Log]) -> dict[str, LogValue]:

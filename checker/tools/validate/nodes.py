@@ -239,10 +239,10 @@ def diff_fields(before: Any, after: Any) -> dict[str, Any]:
     return {name: getattr(after, name) for name in names if getattr(after, name) != getattr(before, name)}
 
 
-def check_causal_order(followers: Mapping[Any, NodeReplayer]) -> Explained | Unexplained:
+def check_causal_order(replayers: Mapping[Any, NodeReplayer]) -> Explained | Unexplained:
     """Check that the nodes' batches of steps can be ordered so that every message is sent before it is received."""
-    remaining = {node: [*reversed(follower.turns)] for node, follower in followers.items()}
-    complete = {*followers}  # nodes whose journals have no gap so far
+    remaining = {node: [*reversed(replayer.turns)] for node, replayer in replayers.items()}
+    complete = {*replayers}  # nodes whose journals have no gap so far
     sent: set[tuple[Any, Any, str, Any]] = set()
     order: list[tuple[Any, Stepped | None]] = []
     steps = unseen = 0
@@ -262,7 +262,8 @@ def check_causal_order(followers: Mapping[Any, NodeReplayer]) -> Explained | Une
             steps += len(turn)
             for _, entry in turn:
                 order.append((node, entry))
-                unseen += isinstance(entry.event, Receive) and message_key(node, entry) not in sent
+                if isinstance(entry.event, Receive) and message_key(node, entry) not in sent:
+                    unseen += 1
                 sent |= _list_sent(node, entry)
     return Explained(steps, unseen, order)
 

@@ -114,7 +114,7 @@ def _suggest_section(line: LogValue, name: str, declaration: Declaration) -> str
     ):
         return None
     section = _find_section(line, name, types)
-    return section and f"Its content matches the spec: move it under `{section}`."
+    return f"Its content matches the spec: move it under `{section}`." if section else None
 
 
 def _find_section(line: LogValue, name: str, types: Mapping[str, Mapping[str, FiniteType]]) -> str | None:

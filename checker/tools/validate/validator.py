@@ -116,7 +116,8 @@ def _validate(request: ValidationRequest) -> Validation:
     initial = parse_initial_states(declaration, request.logs)
     events = parse_events(declaration, request.logs, request.meter.poll)
     names_actions = all(not event.is_observation for log in events for event in log)
-    skip = request.skip if request.skip is not None else 0 if names_actions else DEFAULT_SKIP
+    default_skip = 0 if names_actions else DEFAULT_SKIP
+    skip = default_skip if request.skip is None else request.skip
     return _Validator(request, declaration, system, initial, events, skip, is_timestamped(events)).run()
 
 
@@ -220,7 +221,8 @@ class _Validator:
         pending: list[tuple[int, str]] = []
         number = 0
         for taken in path[1:]:
-            number += taken.move is not None
+            if taken.move is not None:
+                number += 1
             if taken.event is not None:
                 yield from (UnloggedStep(*step, str(taken.event.line)) for step in pending)
                 pending.clear()

@@ -12,7 +12,7 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from itertools import groupby, islice
-from typing import Any
+from typing import Any, NamedTuple
 
 from attrs import evolve, frozen
 
@@ -36,13 +36,22 @@ MAX_INITIAL_STATES = 200
 """The number of initial states among which `first_world` chooses."""
 
 
+class Change(NamedTuple):
+    """A step that changed the state of a node."""
+
+    node: Any
+    event: Any
+    before: Any
+    after: Any
+
+
 @frozen
 class InvariantCheck:
     """The result of a replay. `trace` holds the steps that changed a node, up to a violation."""
 
     states: int  # the number of global states checked
     violated: str | None = None
-    trace: tuple[tuple[Any, Any, Any, Any], ...] = ()  # the node, the event, and its states before and after
+    trace: tuple[Change, ...] = ()
     stopped: str | None = None  # why the replay ended early
     why: tuple[str, ...] = ()  # the operations that violate a consistency model
 
@@ -125,12 +134,12 @@ def check_invariants(
             evolve(model, requests=max(model.requests, requests), crashes=max(model.crashes, crashes))
         )
 
-    trace: list[tuple[Any, Any, Any, Any]] = []
+    trace: list[Change] = []
     states, before = 0, None
     try:
         for me, event, after in Replay(model, order, digest).worlds(world):
             if before is not None and before.nodes[me] != after.nodes[me]:
-                trace.append((me, event, before.nodes[me], after.nodes[me]))
+                trace.append(Change(me, event, before.nodes[me], after.nodes[me]))
             for name, arity in arities.items():
                 holds = getattr(with_bounds(after.requests, after.crashes), name)
                 if not (holds(after) if arity == 1 else before in (None, after) or holds(before, after)):
@@ -153,7 +162,9 @@ class Replay:
     def __init__(self, model: Any, order: Order, digest: Digest) -> None:
         self._model = confine_methods(model)
         # The network is a bag, so a message that holds a list must be hashable.
-        self._order = order = [(me, entry and evolve(entry, event=seal(entry.event))) for me, entry in order]
+        self._order = order = [
+            (me, None if entry is None else evolve(entry, event=seal(entry.event))) for me, entry in order
+        ]
         self._digest = digest
         received = defaultdict(list)
         for me, entry in order:
@@ -218,9 +229,10 @@ class Replay:
                 packet = Packet(sender, me, message)
                 if packet not in self._model.deliverable(world):
                     raise OutsideModel("the network of the model cannot deliver a message at that point")
-                stays = self._model.duplicating and self._is_delivered_again(packet)
-                action, arguments = "network_delivers_a_copy" if stays else "network_delivers", (packet,)
-                occurrence = Copy(packet) if stays else packet
+                if self._model.duplicating and self._is_delivered_again(packet):
+                    action, arguments, occurrence = "network_delivers_a_copy", (packet,), Copy(packet)
+                else:
+                    action, arguments, occurrence = "network_delivers", (packet,), packet
             case Timeout(timer):
                 action, arguments, occurrence = "timer_fires", (me, timer), Firing(me, timer)
             case Request(command):
@@ -262,6 +274,9 @@ class Replay:
         """Match a send with the earliest delivery that is still unaccounted for, if there is one."""
         if self._model.fifo:
             unsent = self._unsent_in_order.get((packet.sender, packet.to))
-            return bool(unsent and unsent[0] == packet and unsent.popleft())
+            if not unsent or unsent[0] != packet:
+                return False
+            unsent.popleft()
+            return True
         self._unsent[packet] -= 1
         return self._unsent[packet] >= 0 and self._copies[packet] > 0

@@ -140,7 +140,8 @@ class BankService(Service):
             commit = step.after.log is Outcome.COMMIT
             changed.update(self.ledger.settle(step.instance, commit=commit))
             self.forgetting.record_decision(step.instance, commit=commit)
-            has_committed_marker |= commit and marker_cutoff(step.instance) is not None
+            if commit and marker_cutoff(step.instance) is not None:
+                has_committed_marker = True
         if has_committed_marker:
             batch.forgotten = self.forgetting.collect()
         return {PREFIX + account: b"%d" % balance for account, balance in changed.items()}

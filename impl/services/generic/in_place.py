@@ -79,7 +79,7 @@ class InPlaceState:
         self._live = object.__new__(type(state))
         self._stored = {name: _copy(getattr(state, name), shape) for name, shape in self._shapes.items()}
         self._touched: list[str] = []  # the fields that the last step may have changed
-        self._replaces = False  # whether the current field has lost any of its content
+        self._replaces = False  # set by the `_diff` methods if the current field has lost any content
         self.discard()
 
     def run(self, event: Event) -> list[Any]:
@@ -123,8 +123,8 @@ class InPlaceState:
 
     def discard(self) -> None:
         """Drop the step. This copies all containers, which is acceptable for a mistake in the spec."""
-        shapes = self._shapes.items()
-        vars(self._live).update({name: _copy(self._stored[name], x, self._tracks) for name, x in shapes})
+        for name, shape in self._shapes.items():
+            vars(self._live)[name] = _copy(self._stored[name], shape, self._tracks)
 
     def read(self, name: str, *, copies: bool) -> Any:
         """Return a stored field. Unless it `copies`, later steps may change the result."""
@@ -135,8 +135,10 @@ class InPlaceState:
         if new is old:
             return None
         if type(new) is type(old) and type(new) in SCALARS:
-            self._replaces |= new != old
-            return None if new == old else ["value", encode(new, shape.hint)]
+            if new == old:
+                return None
+            self._replaces = True
+            return ["value", encode(new, shape.hint)]
         parts = shape.find_parts(type(old)) if shape.is_mutable else {}
         if isinstance(new, Tracked) and new.base is old and parts:
             if isinstance(new, TrackedList):
@@ -146,11 +148,15 @@ class InPlaceState:
             if parts["item"].has_exact_equality:
                 return self._diff_set(old, new, parts["item"], encode)
         if parts and type(new) is type(old) and type(old) not in TRACKED:
-            pairs = ((x, self._diff(getattr(old, x), getattr(new, x), parts[x], encode)) for x in parts)
-            fields = {name: patch for name, patch in pairs if patch}
+            fields = {
+                name: patch
+                for name, part in parts.items()
+                if (patch := self._diff(getattr(old, name), getattr(new, name), part, encode))
+            }
             return ["fields", fields] if fields else None
         patch = patches.diff(self._codec, old, shape.convert(new, self._every), shape.hint, encode)
-        self._replaces |= patch is not None and old is not ABSENT
+        if patch is not None and old is not ABSENT:
+            self._replaces = True
         return patch
 
     def _diff_list(self, old: list[Any], new: TrackedList, item: Shape, encode: Encode) -> Patch | None:
@@ -166,7 +172,8 @@ class InPlaceState:
             lambda value, hint: encode(item.convert(value, self._every), hint),
         )
         if tail is not None:
-            self._replaces |= new.start < len(old)
+            if new.start < len(old):
+                self._replaces = True
             result.append(tail)
         return patches.combine(result)
 
@@ -177,7 +184,8 @@ class InPlaceState:
         present = [key for key in new.touched if key in new]
         kept = {key: old[key] for key in present if key in old and key not in new.removed}
         added = [*islice(reversed(new), len(present) - len(kept))][::-1]  # new keys are last, in their order
-        self._replaces |= bool(removed)
+        if removed:
+            self._replaces = True
         entries = [[encode(key, parts["key"].hint), None] for key in removed] + [
             [encode(key, parts["key"].hint), patch]
             for key in (*kept, *added)
@@ -188,7 +196,8 @@ class InPlaceState:
     def _diff_set(self, old: set[Any], new: Any, item: Shape, encode: Encode) -> Patch | None:
         removed = [encode(each, item.hint) for each in new.touched if each in old and each not in new]
         added = [encode(each, item.hint) for each in new.touched if each in new and each not in old]
-        self._replaces |= bool(removed)
+        if removed:
+            self._replaces = True
         return ["members", removed, added] if removed or added else None
 
     def _refresh(self, live: Any, stored: Any, shape: Shape) -> Any:
@@ -198,9 +207,11 @@ class InPlaceState:
         cls = type(stored)
         parts = shape.find_parts(cls)
         if parts and type(live) is cls and cls not in TRACKED:
-            return build(
-                cls, {x: self._refresh(getattr(live, x), getattr(stored, x), parts[x]) for x in parts}
-            )
+            fields = {
+                name: self._refresh(getattr(live, name), getattr(stored, name), part)
+                for name, part in parts.items()
+            }
+            return build(cls, fields)
         if not (parts and isinstance(live, Tracked) and live.base is stored):
             return _copy(stored, shape, self._tracks)
         if isinstance(live, TrackedList):

@@ -217,7 +217,9 @@ class KeyValueRoutes:
           422:
           503:
         """
-        query, states = parse_page_query(request), self._gateway.read_settled()
+        query = parse_page_query(request)
+        self._gateway.require_states()
+        states = await self._gateway.copy_settled()
         keys = (
             (key, None)
             for instance, state in states.items()

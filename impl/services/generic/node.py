@@ -145,7 +145,9 @@ class InPlaceNode(CheckedNode):
     def copy_state(self, instance: Instance) -> Any:
         """Return an instance's state in a form that later steps do not change."""
         fields = self._find_fields(instance)
-        return build(type(self.states[instance]), {x: fields.read(x, copies=True) for x in self._fields})
+        return build(
+            type(self.states[instance]), {name: fields.read(name, copies=True) for name in self._fields}
+        )
 
     def _find_fields(self, instance: Instance) -> InPlaceState:
         state = self.states[instance]
@@ -177,12 +179,13 @@ class InPlaceNode(CheckedNode):
             vars(after)[name] = fields.read(name, copies=self.keeps_states)
             total = batch.changes.setdefault((instance, name), FieldChange([], replaces=False))
             total.patches += change.patches
-            total.replaces |= change.replaces
+            total.replaces = total.replaces or change.replaces
         self._latest[instance] = after, fields
         return after, effects
 
 
 def _explain_exception(error: Exception) -> StepError:
     """Return the error for a step that has raised an exception, with the last line outside the tracked containers."""
-    frame = [x for x in traceback.extract_tb(error.__traceback__) if x.filename != tracked.__file__][-1]
+    frames = traceback.extract_tb(error.__traceback__)
+    frame = next(frame for frame in reversed(frames) if frame.filename != tracked.__file__)
     return StepError(f"{type(error).__name__}: {error} ({frame.filename}:{frame.lineno}, in {frame.name})")

@@ -53,8 +53,7 @@ class RequestIds:
     def id_of(self, value: Any) -> Hashable:
         """Return the id in a command or a reply; None for a reply that names no request."""
         name = self._fields.get(type(value))
-        id: Hashable = name and getattr(value, name)
-        return id
+        return None if name is None else getattr(value, name)
 
     def assign(self, command: Any) -> Any:
         """Return a command with a new id. One that a client has chosen might have been used before."""

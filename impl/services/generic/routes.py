@@ -202,7 +202,7 @@ class Gateway:
           503:
         """
         instance = self._instance(request)
-        state = (await self._copy_settled()).get(instance)
+        state = (await self.copy_settled()).get(instance)
         if state is None:
             raise HTTPException(404, "no such instance") if self.service.keyed else Refused(done=False)
         replies = [reply for source, reply in self.service.undelivered if source == instance]
@@ -220,7 +220,7 @@ class Gateway:
             }
         )
 
-    async def _copy_settled(self) -> dict[Instance, Any]:
+    async def copy_settled(self) -> dict[Instance, Any]:
         """Return the states as of a write, in a form that later steps do not change."""
         node, settled = self.host.node, self.service.settled
         if not isinstance(node, InPlaceNode):
@@ -238,21 +238,12 @@ class Gateway:
         if self.host.halted or not self.host.metrics.turns:
             raise Refused(done=False)
 
-    def read_settled(self) -> dict[Instance, Any]:
-        """Return the states of all instances as of the last write, for a node that does not change them in place.
-
-        Raises:
-            Refused: like `require_states`.
-        """
-        self.require_states()
-        return dict(self.service.settled)
-
     async def get_replica(self, request: Request) -> Response:
         """Serve the states of all instances as MessagePack."""
         hint = dict[str, self._types.state]  # type: ignore[name-defined]  # a computed type
         self.require_states()
         return value_response(
-            await asyncio.to_thread(self._types.codec.pack, await self._copy_settled(), hint)
+            await asyncio.to_thread(self._types.codec.pack, await self.copy_settled(), hint)
         )
 
     def _instance(self, request: Request) -> Instance:

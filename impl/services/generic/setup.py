@@ -136,7 +136,9 @@ def without_ids(value: Any) -> None:
 
 def timer_name(timer: Any) -> str:
     """Return the key of a timer in the `[timers]` table of `cluster.toml`."""
-    return timer.name if isinstance(timer, Enum) else timer if isinstance(timer, str) else format_value(timer)
+    if isinstance(timer, Enum):
+        return timer.name
+    return timer if isinstance(timer, str) else format_value(timer)
 
 
 def choose_delays(types: Types, preset: Delays, configured: Mapping[str, tuple[float, float]]) -> Delays:

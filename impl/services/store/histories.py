@@ -240,7 +240,9 @@ def find_watch_violation(history: list[Event]) -> str | None:
     written: dict[tuple[int, str], Any] = {}
     received: dict[tuple[int, str], Any] = {}
     watches = [event for event in history if event["f"] == WATCH]
-    for event in history if watches else ():
+    if not watches:
+        return None
+    for event in history:
         if event["type"] == "ok" and "version" in event:
             puts = {event["key"]: event["value"]} if event["f"] == "put" else {}
             if event["f"] == TRANSACTION:

@@ -86,8 +86,9 @@ class MonitoredService(Replicated):
         if not host.metrics.turns:
             return Vitals(STARTS, leads=False, limit=MAX_SIZE)
         has_leader = self.leadership.leader is not None
+        trouble = "" if has_leader else "there is no leader"
         return Vitals(
-            trouble=CATCHING_UP if self.is_new() else "" if has_leader else "there is no leader",
+            trouble=CATCHING_UP if self.is_new() else trouble,
             leads=server_of(host.node).role is Role.LEADER,
             has_leader=has_leader,
             leader_changes=self.leadership.changes,

@@ -83,7 +83,7 @@ def make(
         return Text(initial or "")
     if name == KeyValue.name:
         versioned = any(op.expects is not None or op.version is not None for op in operations)
-        return (VersionedKeyValue if versioned else KeyValue)(initial)
+        return VersionedKeyValue(initial) if versioned else KeyValue(initial)
     return Register(initial) if name == Register.name else CasRegister(initial)
 
 

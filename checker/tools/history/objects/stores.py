@@ -111,8 +111,10 @@ class Store(SequentialObject):
                 yield self._build_part(key, certain, "put", value=True, expects=0, result=False)
 
     def _reads(self, operation: Operation, response: Response | None) -> Iterator[Part]:
-        for key in operation.value.get("get", ()) if response else ():
-            value, version = response.found[same(key)]  # type: ignore[union-attr]
+        if not response:
+            return
+        for key in operation.value.get("get", ()):
+            value, version = response.found[same(key)]
             yield self._build_part(key, operation, "get", result=value, version=version)
 
     def _writes(self, operation: Operation) -> Iterator[Part]:

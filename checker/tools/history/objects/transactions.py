@@ -59,7 +59,8 @@ class Transactions(SequentialObject):
                     self.lists.add(same(key))
                 elif f == "w":
                     written[same(key)] = op
-        for key in self.lists & set(written):
+        if conflicts := self.lists & set(written):
+            key = next(iter(conflicts))
             raise refused(
                 written[key],
                 f"writes to {format_value(key)}, which other transactions append to",
