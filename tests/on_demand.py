@@ -1,4 +1,4 @@
-"""What several tests share, made when the first of them asks for it: a run with a few tests makes little."""
+"""Values that several tests share. Each is built on first use, so a run of a few tests builds only a few."""
 
 from __future__ import annotations
 

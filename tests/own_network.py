@@ -37,7 +37,7 @@ The interface leads nowhere.  The command has its own process ids, so everything
 
 
 def namespaces() -> bool:
-    """Whether this user may have such a network."""
+    """True if this user may create a network namespace."""
     if not shutil.which("unshare") or not shutil.which("ip"):
         return False
     return subprocess.run([*ALONE, "true"], capture_output=True).returncode == 0

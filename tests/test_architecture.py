@@ -113,7 +113,7 @@ MODULES = modules()
 
 @cache
 def imports(path: Path, *, for_types: bool = False) -> frozenset[str]:
-    """The modules that a file imports anywhere in it; those for type checkers alone only if asked."""
+    """The modules that a file imports anywhere in it. Imports for type checkers are included only on request."""
     result: set[str] = set()
     skipped: set[ast.AST] = set()
     for node in ast.walk(ast.parse(path.read_text())):
@@ -131,12 +131,12 @@ def imports(path: Path, *, for_types: bool = False) -> frozenset[str]:
 
 
 def within(name: str, package: str) -> bool:
-    """Whether a module is a package or lies inside it."""
+    """True if a module is the package or lies inside it."""
     return name == package or name.startswith(package + ".")
 
 
 def is_library(name: str) -> bool:
-    """Whether a module is Python's own."""
+    """True if a module belongs to the standard library."""
     return name.partition(".")[0] in sys.stdlib_module_names
 
 
@@ -198,7 +198,7 @@ def test_one_module_owns_the_trace_and_profile_hooks() -> None:
 
 
 def test_a_search_knows_no_backend_and_no_report() -> None:
-    """A search never learns which backend made its system, nor what becomes of what it found."""
+    """A search depends neither on the backend that built its system nor on how its results are reported."""
     unknown = ("checker.engine.reference", "checker.report", "checker.result.result", "checker.checking")
     for name, path in MODULES.items():
         if name.rpartition(".")[0] == "checker.engine.search":
@@ -238,7 +238,7 @@ def test_a_spec_knows_no_clock_no_chance_no_socket_and_no_file(package: str) -> 
 
 
 def test_hypothesis_and_pytest_are_imported_for_tests_only() -> None:
-    """Who does not write tests needs neither of them installed."""
+    """A user who writes no tests needs neither of them installed."""
     wrong = [
         f"{name} imports {imported}"
         for name, path in MODULES.items()

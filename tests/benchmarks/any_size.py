@@ -74,7 +74,7 @@ def rows(case: Case, proofs_by_case: Found, peers: Sequence[str]) -> list[str]:
 
 
 def _relative(proofs: Sequence[Proof], others: Sequence[Proof] | None) -> str:
-    """How many times as long one command takes as the other: the median of the ratios of the rounds."""
+    """The median, over the rounds, of the ratio between the times of two commands."""
     if others is None:
         return NOTHING
     return f"{median(proof.wall_s / other.wall_s for proof, other in zip(proofs, others, strict=True)):.2f}"

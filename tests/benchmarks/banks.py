@@ -59,7 +59,7 @@ class Bank:
         self.service.start(self.node, {})
 
     def turn(self, inputs: Iterable[Input]) -> list[tuple[Any, Input]]:
-        """One turn of `impl.node.run`.  Returns what follows, and for whom."""
+        """One iteration of `impl.node.run`. Returns the resulting messages and their recipients."""
         batch = self.node.handle(inputs, self.service.timers_before)
         records = self.service.records(batch)
         self.disk.write({**self.archive.changes(batch), **records})
@@ -75,7 +75,7 @@ class Bank:
 
 
 def trade(folder: Path, transfers: int) -> None:
-    """Make so many transfers, some at once."""
+    """Make the given number of transfers, some of them concurrently."""
     banks = {bank.me: bank for bank in (Bank(folder, name) for name in NODES)}
     first, customer = next(iter(banks)), Customer()
     for left in range(0, transfers, AT_ONCE):

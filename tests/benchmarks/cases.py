@@ -67,13 +67,13 @@ REFERENCE_RMS = 6
 
 
 def quorate_two_phase(engine: Engine, rms: int, workers: int = 1, *, symmetry: bool = False) -> Quorate:
-    """Two-phase commit on an engine of ours."""
+    """Two-phase commit on one of Quorate's engines."""
     expected = two_phase_orbits(rms) if symmetry else two_phase(rms)
     return Quorate(engine, TWO_PHASE, f"rms={rms}", expected, workers, symmetry)
 
 
 def comparison(*, quick: bool) -> list[Peer]:
-    """Everybody on two-phase commit; the ceiling first, because the others are compared with it."""
+    """All tools on two-phase commit. The ceiling is first, because the others are compared with it."""
     rms = QUICK_RMS if quick else RMS
     return [
         Ceiling(rms),
@@ -88,7 +88,7 @@ def comparison(*, quick: bool) -> list[Peer]:
 
 
 def models(engine: Engine, *, quick: bool) -> list[Peer]:
-    """The library's models on an engine of ours, and Paxos by hand; the reference engine has the small ones only."""
+    """The library's models on one engine, and handwritten Paxos. The reference engine gets only small models."""
 
     def case(spec: str, constants: str, expected: Counts) -> Quorate:
         return Quorate(engine, spec, constants, expected)

@@ -45,7 +45,7 @@ class CatchUp:
 
 
 class Members(Protocol):
-    """How a fourth node comes and goes."""
+    """The commands that add and remove a fourth node."""
 
     def add(self) -> None:
         """Add the node, and wait until it votes."""
@@ -82,7 +82,7 @@ class EtcdMembers:
         self._client = client
 
     def _ask(self, path: str, **body: Any) -> Any:
-        """Ask until etcd agrees: it refuses changes while a learner lags behind, or a connection is new."""
+        """Retry until etcd agrees. It refuses changes while a learner lags or a connection is new."""
         for _ in range(3000):
             answer = self._client.post(f"{self._url}/{path}", json=body)
             if answer.is_success:
@@ -114,7 +114,7 @@ class EtcdMembers:
 
 
 async def fill(store: Store, keys: int, length: int) -> None:
-    """Write so many keys, with random values of a length."""
+    """Write the given number of keys, with random values of a fixed length."""
     random = Random(0)
     clients = min(64, keys)
     barrier = asyncio.Barrier(clients)

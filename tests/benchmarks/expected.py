@@ -23,7 +23,7 @@ class Counts:
 
 
 def two_phase(rms: int) -> Counts:
-    """Two-phase commit among so many resource managers."""
+    """The expected counts for two-phase commit with this number of resource managers."""
     undecided, aborted, committed = 4**rms, 6**rms, 2**rms
     starts, tm_commits = 1, 1
     while_undecided = undecided + rms * undecided  # TM aborts; RMs prepare, abort and are heard
@@ -36,15 +36,15 @@ def two_phase(rms: int) -> Counts:
 
 
 def two_phase_edges(rms: int) -> int:
-    """Its edges: steps that change something; one that several actions make is one edge."""
+    """The number of edges. Stuttering steps do not count, and a step shared by several actions counts once."""
     while_undecided = 4**rms + 1 + rms * 3 * 4 ** (rms - 1)
-    while_aborted = rms * 4 * 6 ** (rms - 1)  # two of whoever works, one of whoever is prepared
+    while_aborted = rms * 4 * 6 ** (rms - 1)  # two for each working manager, one for each prepared one
     while_committed = rms * 2 ** (rms - 1)
     return while_undecided + while_aborted + while_committed
 
 
 def two_phase_orbits(rms: int) -> Counts:
-    """The same with symmetry: each orbit once, and the transitions of one representative of each."""
+    """The counts with symmetry: each orbit once, with the transitions of one representative."""
     distinct, generated = 0, 1
     for working, _aborted, promised, recorded in ways(rms, 4):
         distinct += 1
@@ -57,7 +57,7 @@ def two_phase_orbits(rms: int) -> Counts:
 
 
 def ways(total: int, parts: int) -> Iterator[tuple[int, ...]]:
-    """Every way to write a total as a sum of so many numbers, in order."""
+    """Every way to write a total as an ordered sum with a fixed number of terms."""
     if parts == 1:
         yield (total,)
         return

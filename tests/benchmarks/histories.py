@@ -32,14 +32,14 @@ class HistoryRun:
 
 @frozen
 class Judging:
-    """One history under one model, and whether it fulfils that."""
+    """A history, a consistency model, and the expected verdict."""
 
     load: Load
     model: str
     verdict: str
 
     def run(self, seed: int, cache: Path) -> HistoryRun:
-        """Make the history, and judge it."""
+        """Generate the history and check it."""
         file = cache / "history.jsonl"
         file.write_text(lines(self.load, seed), encoding="utf-8")
         completed = measured(

@@ -33,7 +33,7 @@ class Way:
     beside: str | None = None
 
     def run(self, rms: int, cache: Path) -> tuple[Run, float]:
-        """The search, and the seconds of its checkpoints; WrongResult unless it counts what the model has."""
+        """Run the search, and time its checkpoints. Raises WrongResult if the counts are wrong."""
         folder = cache / "states"
         shutil.rmtree(folder, ignore_errors=True)
         size, counts = (RAFT_CRASHES, RAFT_COUNTS) if "--raft" in self.options else (rms, two_phase(rms))
@@ -47,7 +47,7 @@ class Way:
 
 
 def ways(*, with_ray: bool) -> list[Way]:
-    """Each way comes after the way that it is compared with."""
+    """The configurations to measure. Each follows the one that it is compared with."""
     disk, one_actor = ("--disk", "states"), "one Ray actor"
     setups = [
         Way("in memory", 2),
@@ -66,7 +66,7 @@ def ways(*, with_ray: bool) -> list[Way]:
 
 
 def why_no_ray() -> str | None:
-    """What this machine lacks to measure Ray, with the remedy."""
+    """The reason why Ray cannot be measured on this machine, and how to fix it."""
     if find_spec("ray") is None:
         return "Ray is not installed: pip install -e '.[ray]'"
     if not namespaces():

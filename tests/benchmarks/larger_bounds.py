@@ -86,7 +86,7 @@ STRATEGIES = {
 
 
 def section(*, runs: int, quick: bool) -> list[str]:
-    """The table. Each round is another seed; nothing else varies."""
+    """Build the table. Rounds differ only in their seed."""
     rows = []
     for case in CASES[:1] if quick else CASES:
         name = " ".join([case.spec, *(f"{key}={value}" for key, value in case.constants.items())])

@@ -97,7 +97,7 @@ def middle(runs: Runs, figure: Callable[[LivenessRun], float]) -> float:
 
 
 def times(extra_runs: Runs, less: Runs) -> str:
-    """How many times as long one takes as the other."""
+    """The ratio between two running times."""
     ratio = median(
         mine.answer_s / max(theirs.answer_s, 1e-6) for mine, theirs in zip(extra_runs, less, strict=True)
     )
@@ -110,7 +110,7 @@ def peak(runs: Runs) -> str:
 
 
 def phases(results: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
-    """What liveness costs over safety, by phases."""
+    """The cost of checking liveness in addition to safety, by phase."""
     lines = head(
         [
             "model",
@@ -157,7 +157,7 @@ def phases(results: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
 
 
 def comparison(results: Found) -> list[str]:
-    """Everybody on one formula; the first of each fairness is ours with one worker."""
+    """All tools on one formula. For each fairness, the first row is Quorate with one worker."""
     lines = head(
         [
             "program",
@@ -180,7 +180,7 @@ def comparison(results: Found) -> list[str]:
 
 
 def format_property_costs(results: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
-    """What further properties cost over the search without them."""
+    """The cost of additional properties, relative to a search without them."""
     lines = head(["model", "further properties", "states", "without, s", "with, s", "ratio", "peak, MB"])
     for case, without, with_ in results:
         seconds = [f"{middle(runs, lambda run: run.answer_s):.2f}" for runs in (without, with_)]

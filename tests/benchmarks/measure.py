@@ -44,7 +44,7 @@ class Unavailable(Exception):
 
 
 class WrongResult(Exception):
-    """A search failed, or counted other states than the model has: its speed means nothing."""
+    """A search failed or counted the wrong number of states, so its speed is meaningless."""
 
 
 @frozen
@@ -84,7 +84,7 @@ class Peer(Protocol):
 
     @property
     def name(self) -> str:
-        """What the table calls it."""
+        """The name shown in the table."""
         ...
 
     @property
@@ -94,12 +94,12 @@ class Peer(Protocol):
 
     @property
     def model(self) -> str:
-        """What it searches, for the table."""
+        """The name of the model, for the table."""
         ...
 
     @property
     def expected(self) -> Counts:
-        """What it must count."""
+        """The counts that a correct search reports."""
         ...
 
     def build(self, cache: Path) -> None:
@@ -112,7 +112,7 @@ class Peer(Protocol):
 
 
 def checked_run(peer: Peer) -> Run:
-    """One run of a peer; WrongResult unless it counted what the model has."""
+    """Run a peer once. Raises WrongResult if its counts differ from the model's."""
     run = peer.run()
     if run.counts != peer.expected:
         raise WrongResult(f"{peer.name}, {peer.model}: {run.counts}, where {peer.expected} is right")
@@ -172,7 +172,7 @@ def run_build_step(command: Sequence[str | Path], *, cwd: Path, env: Mapping[str
 
 
 def parse_output(process: Process) -> dict[str, str]:
-    """What a program of ours says in its one line of `name=value` words."""
+    """Parse the line of `name=value` pairs that the benchmark programs print."""
     if process.exit_code != 0:
         raise WrongResult(f"exit {process.exit_code}: {process.output}{process.errors}".strip())
     return dict(word.split("=", 1) for word in process.output.split())

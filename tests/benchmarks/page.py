@@ -21,7 +21,7 @@ BEGIN, END = "<!-- measured:", "<!-- end of measured -->"
 
 
 class NoPlace(Exception):
-    """The page has no place for a section, or several."""
+    """The page does not have exactly one marker for a section."""
 
 
 def list_sections(page: str) -> list[str]:
@@ -60,6 +60,6 @@ def commit() -> str:
 
 
 def processor() -> str:
-    """The name of the processor, or its architecture if the system does not tell the name."""
+    """The name of the processor, or its architecture if the name is not available."""
     names = re.findall(r"^model name\s*:\s*(.+)$", CPU_INFO.read_text(), re.M) if CPU_INFO.exists() else []
     return str(names[0]).strip() if names else platform.machine()

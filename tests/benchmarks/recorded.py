@@ -86,5 +86,5 @@ def _effect(call: dict[str, Any], values: dict[int, list[int | None]], stale: bo
 
 
 def lines(load: Load, seed: int = 0) -> str:
-    """The same as a file."""
+    """The history as the lines of a file."""
     return "".join(json.dumps(event) + "\n" for event in events(load, seed))

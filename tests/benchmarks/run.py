@@ -83,7 +83,7 @@ Reasons = list[tuple[Peer, str]]
 
 
 def arguments() -> argparse.Namespace:
-    """What the user asked for."""
+    """Parse the command line."""
     parser = argparse.ArgumentParser(description="Measure the engines and comparable programs.")
     parser.add_argument(
         "--runs", type=int, default=3, metavar="N", help="the number of rounds; figures are medians"
@@ -123,12 +123,12 @@ def arguments() -> argparse.Namespace:
 
 
 def progress(words: str) -> None:
-    """Say what is going on, apart from the tables."""
+    """Print a progress message, separately from the tables."""
     print(words, file=sys.stderr, flush=True)
 
 
 def available(peers: Sequence[Peer], cache: Path) -> tuple[list[Peer], Reasons]:
-    """Those that can be built, and the others with the reason."""
+    """Split the peers into those that can be built and those that cannot, with the reason."""
     ready: list[Peer] = []
     reasons: Reasons = []
     for peer in peers:
@@ -142,7 +142,7 @@ def available(peers: Sequence[Peer], cache: Path) -> tuple[list[Peer], Reasons]:
 
 
 def rounds(peers: Sequence[Peer], runs: int, *, quick: bool) -> Found:
-    """Everybody once, then everybody again."""
+    """Run the peers in rounds, each of them once per round."""
     results: Found = [(peer, []) for peer in peers]
     for number in range(1, runs + 1):
         for peer, past in results:
@@ -155,7 +155,7 @@ def rounds(peers: Sequence[Peer], runs: int, *, quick: bool) -> Found:
 
 
 def measure_comparison(runs: int, cache: Path, *, quick: bool, without: Sequence[str]) -> list[str]:
-    """The table of everybody on two-phase commit."""
+    """Build the table that compares all tools on two-phase commit."""
     peers = [peer for peer in cases.comparison(quick=quick) if peer.name not in without]
     ready, reasons = available(peers, cache)
     results = rounds(ready, runs, quick=quick)
@@ -195,7 +195,7 @@ def measure_proofs(runs: int, cache: Path, *, quick: bool) -> list[str]:
 def run_live(
     peers: Sequence[LivenessPeer], runs: int, cache: Path, *, quick: bool
 ) -> list[list[LivenessRun]]:
-    """Everybody's runs: all once, then all again."""
+    """Run the liveness peers in rounds, each of them once per round."""
     results: list[list[LivenessRun]] = [[] for _ in peers]
     for peer in peers:
         progress(f"build {peer.name}: {peer.model}")
@@ -313,7 +313,7 @@ def main() -> int:
     args.cache.mkdir(parents=True, exist_ok=True)
     sections: dict[str, str] = {}
     try:
-        if args.page is not None:  # a page without the places is refused before hours of measuring
+        if args.page is not None:  # reject a page without the markers before hours of measuring
             page.with_tables(args.page.read_text(encoding="utf-8"), dict.fromkeys(select_sections(args), ""))
         for section in select_sections(args):
             lines = "\n".join(tables(section, args))

@@ -107,7 +107,7 @@ def post(path: str, body: bytes, headers: str = "") -> bytes:
 
 
 def context(folder: Path) -> ssl.SSLContext:
-    """What a client needs to trust a cluster."""
+    """The TLS context with which a client trusts a cluster."""
     return ssl.create_default_context(cafile=str(folder / AUTHORITY))
 
 
@@ -194,7 +194,7 @@ def etcd_leader(scheme: str, ports: Sequence[int], tls: ssl.SSLContext | None) -
 
 
 def outages(folder: Path, times: int) -> list[float]:
-    """For how many seconds nobody could write after the leader was killed, that many times."""
+    """Kill the leader repeatedly, and return how many seconds writes were unavailable each time."""
     latencies = []
     cluster = settings.read(folder)
     with StoreClient(folder) as store:
@@ -211,7 +211,7 @@ def outages(folder: Path, times: int) -> list[float]:
 
 
 def without_a_follower(store: Store, folder: Path, seconds: float) -> str:
-    """What writes notice of a follower that has stopped, as a sentence."""
+    """Describe in one sentence how a stopped follower affects writes."""
     usual = asyncio.run(load(store, 1, seconds))
     follower = next(name for name in NODES if name != leader(folder))
     local.kill(folder, follower)

@@ -32,7 +32,7 @@ def head(names: Sequence[str]) -> list[str]:
 
 
 def ratio(runs: Runs, other: Runs | None) -> str:
-    """How many times as fast one is as the other."""
+    """The ratio between two speeds."""
     if other is None:
         return NOTHING
     rounds = zip(runs, other, strict=True)
@@ -46,14 +46,14 @@ def middle(runs: Runs, figure: Callable[[Run], float]) -> float:
 
 
 def memory(runs: Runs) -> str:
-    """Bytes a state, where there are enough states for that to mean something."""
+    """Bytes per state, if there are enough states for the figure to be meaningful."""
     if runs[0].counts.distinct < LARGE:
         return NOTHING
     return f"{middle(runs, lambda run: run.bytes_per_state):.1f}"
 
 
 def comparison(results: Sequence[tuple[Peer, Runs]], ceiling: Runs | None, native: Runs | None) -> list[str]:
-    """Everybody on one protocol; `native` is our engine with one worker."""
+    """All tools on one protocol. `native` is Quorate's native engine with one worker."""
     lines = head(
         [
             "program",
@@ -122,5 +122,5 @@ def proofs(results: Sequence[tuple[Proving, Sequence[ProofRun]]]) -> list[str]:
 
 
 def format_unavailable(reasons: Sequence[tuple[Peer, str]]) -> list[str]:
-    """Who could not be measured, and why."""
+    """List the tools that could not be measured, with the reasons."""
     return [f"Not measured: {peer.name}, {peer.workers} worker(s): {reason}" for peer, reason in reasons]

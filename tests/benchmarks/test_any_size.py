@@ -66,7 +66,7 @@ def test_a_peer_must_say_that_all_is_proved(output: str, exit_code: int, accepte
 
 
 def test_a_ratio_is_the_median_of_the_ratios_of_the_rounds(tmp_path: Path) -> None:
-    """And the slowest query is that of any round."""
+    """The slowest query is taken over all rounds."""
     ours = [Proof(2.0, 1.0, 0.1), Proof(9.0, 3.0, 0.7), Proof(4.0, 2.0, 0.2)]
     theirs = [Proof(2.0, 1.0), Proof(3.0, 1.0), Proof(1.0, 1.0)]
     assert rows(VOTING, [(Ours(tmp_path, everything=True), ours), (Ivy(), theirs)], ["Ivy", "mypyvy"]) == [

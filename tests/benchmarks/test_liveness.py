@@ -30,7 +30,7 @@ def spin(rms: int, fairness: Fairness, distinct: int, cache: Path) -> NestedSpin
 @pytest.mark.external
 @pytest.mark.parametrize("rms", [1, 3, 4])
 def test_spin_stores_the_states_of_the_model_where_everybody_decides(rms: int, tmp_path: Path) -> None:
-    """All of them, though it looks for cycles only, and each once."""
+    """It counts each state exactly once, even though it searches only for cycles."""
     assert spin(rms, "as declared", two_phase(rms).distinct, tmp_path).run().distinct == (
         two_phase(rms).distinct
     )
@@ -46,7 +46,7 @@ def test_spin_finds_a_cycle_where_less_is_fair(fairness: Fairness, tmp_path: Pat
 @pytest.mark.external
 @pytest.mark.parametrize(("spec", "violated"), [("two-phase-commit", False), (WAITS, True), (UNFAIR, True)])
 def test_the_spec_is_violated_where_spin_finds_a_cycle(spec: str, violated: bool, tmp_path: Path) -> None:
-    """And its phases are measured."""
+    """The time of each phase is measured too."""
     run = evolve(DECIDES, spec=spec, violated=violated, cache=tmp_path).run()
     assert (run.distinct, run.edges) == (288, 653)
     assert min(run.search_s, run.graph_s, run.lasso_s) > 0
@@ -79,7 +79,7 @@ def test_spin_with_another_answer_is_an_error(tmp_path: Path) -> None:
 
 
 def test_the_cost_of_liveness_is_the_median_of_the_ratios_of_each_round() -> None:
-    """Of all that a check does, so also of what is in no phase."""
+    """The total includes the work that belongs to no phase."""
     live = [LivenessRun(5, 9, s / 4, s / 4, s / 4, s, int(s * 1e6)) for s in (8.0, 4.0, 3.0)]
     safety = [LivenessRun(5, 0, s, 0, 0, s, int(1e6)) for s in (2.0, 4.0, 1.0)]
     line = liveness.phases([(DECIDES, safety, live)])[-1]

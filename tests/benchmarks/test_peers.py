@@ -81,7 +81,7 @@ def test_the_reference_engine_counts_what_the_model_has(tmp_path: Path) -> None:
 
 @pytest.mark.external
 def test_paxos_by_hand_counts_what_tlc_counts(tmp_path: Path) -> None:
-    """So its count for four ballots, which no other tool has confirmed, is to be believed."""
+    """This gives confidence in its count for four ballots, which no other tool has confirmed."""
     results = []
     for ballots in (2, 3, 4):
         program = tmp_path / f"paxos-{ballots}"
@@ -174,7 +174,7 @@ def test_peak_memory_is_that_of_the_child() -> None:
 
 
 def test_a_ratio_is_the_median_of_the_ratios_of_each_round() -> None:
-    """And not the ratio of medians: a slow moment hits both sides of a round."""
+    """The ratio of medians would be noisier, because a slow moment affects both sides of a round."""
 
     def took(seconds: float) -> Run:
         return Run(Counts(1, 100), seconds, seconds, 0)
@@ -187,7 +187,7 @@ def test_a_ratio_is_the_median_of_the_ratios_of_each_round() -> None:
 
 @pytest.mark.external
 def test_a_peer_that_does_not_exist_cannot_be_left_out() -> None:
-    """A slip of the keyboard is told, with the names that there are."""
+    """The error for a misspelled name lists the valid names."""
     result = measured([sys.executable, HERE / "run.py", "--without", "Spinn"])
     assert result.exit_code == 2
     assert "there is no peer 'Spinn'; there are Quorate, native engine," in result.errors

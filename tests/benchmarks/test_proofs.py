@@ -57,7 +57,7 @@ def test_every_broken_variant_of_the_library_can_be_measured() -> None:
 
 
 def test_a_row_has_the_largest_memory_and_the_median_of_time() -> None:
-    """Over rounds, of which each has a seed of its own."""
+    """Each round uses a different seed."""
     runs = [ProofRun("proved, 2 conjuncts", 5, s, s, s / 2, int(s * 1e6)) for s in (1.0, 9.0, 2.0)]
     line = table.proofs([(EARLY, runs)])[-1]
     expected = "| two-phase-commit-decides-early | bmc | proved, 2 conjuncts | 5 | 2.0 | 1.0 | 9 |"
@@ -65,7 +65,7 @@ def test_a_row_has_the_largest_memory_and_the_median_of_time() -> None:
 
 
 def test_a_proof_runs_as_a_command(tmp_path: Path) -> None:
-    """And is measured as a whole process."""
+    """The measurement covers the whole process."""
     run = EARLY.run(1, tmp_path)
     assert (run.outcome, run.wall_s >= run.seconds > 0, run.peak_bytes > 10_000_000) == (
         "violated in 5 steps",

@@ -1,4 +1,4 @@
-"""Two-phase commit whose transaction manager may wait for ever: `termination` is violated."""
+"""Two-phase commit whose transaction manager may wait forever, which violates `termination`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from specs.transactions.two_phase_commit import State, TwoPhaseCommit
 
 @frozen
 class TwoPhaseCommitWaits(TwoPhaseCommit):
-    """Nobody is fair to `tm_aborts`."""
+    """`tm_aborts` has no fairness."""
 
     @fairness
     def fair_tm_and_rms(self) -> Formula[State]:
@@ -18,7 +18,7 @@ class TwoPhaseCommitWaits(TwoPhaseCommit):
 
 @frozen
 class TwoPhaseCommitUnfair(TwoPhaseCommit):
-    """Nobody is fair to anything."""
+    """No action has fairness."""
 
     @fairness
     def fair_tm_and_rms(self) -> Formula[State]:

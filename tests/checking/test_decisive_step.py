@@ -46,7 +46,7 @@ class Purse(Model[Account]):
 
 @frozen
 class Finds(Purse):
-    """Broken: money comes from nowhere."""
+    """Broken: money appears out of nowhere."""
 
     @action
     def spends(self, s: Account) -> Account | None:
@@ -64,12 +64,12 @@ class Steals(Purse):
 
 @frozen
 class Fails(Finds):
-    """Broken: the purse cannot say what it would have done."""
+    """Broken: the correct model raises an exception on one of its states."""
 
 
 @frozen
 class Alone(Model[Account]):
-    """Broken, and a variant of nothing."""
+    """Broken, and not a variant of any model."""
 
     @initial
     def full(self) -> Account:
@@ -100,7 +100,7 @@ class StillCareless(Careless):
 
 @frozen
 class Promises(Finds):
-    """Broken: a promise that the purse never made."""
+    """Broken: it has a property that the correct model lacks."""
 
     @always
     def is_rich(self, s: Account) -> bool:

@@ -38,7 +38,7 @@ class Lamp:
 
 @frozen
 class Careless(Model[Lamp]):
-    """Broken: it has one of each of several mistakes that give a warning."""
+    """Broken: it makes several different mistakes, each of which causes a warning."""
 
     @initial
     def start(self) -> Lamp:

@@ -40,7 +40,7 @@ class Tree(Model[Position]):
 
 @pytest.fixture
 def compiled_after(monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """The number of states of each trial that asked for the native engine, which is not started."""
+    """The state count of each trial that requested the native engine. The engine is not started."""
     counts: list[int] = []
     trial = engines._trial
 

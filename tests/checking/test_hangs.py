@@ -262,7 +262,7 @@ def test_a_loop_that_only_a_bound_ends_is_a_warning(may_succeed, codes):
 
 @frozen
 class Cleans(Model[State]):
-    """Daemons remove a lock when the flag is set. If that comes `early`, the lock can remain."""
+    """Daemons remove a lock when the flag is set. If it is set `early`, the lock can remain."""
 
     early: bool = False
 

@@ -134,7 +134,7 @@ def test_a_failing_model_is_not_rechecked() -> None:
 
 @frozen
 class Faults(Counters):
-    """Its second bound is a budget of faults, and none of them happens."""
+    """Its second bound is a fault budget, but no fault ever happens."""
 
     other: Annotated[int, Relaxed(1, "the other counts")] = 0
 
@@ -147,7 +147,7 @@ def test_an_assumption_is_not_raised_like_a_bound() -> None:
 
 @frozen
 class Refuses(Counters):
-    """Two is the most that it can count to."""
+    """It cannot count beyond two."""
 
     def __attrs_post_init__(self) -> None:
         if self.most > 2:
@@ -175,7 +175,7 @@ def test_without_a_bound_that_may_be_raised_nothing_is_tried(free: list[str]) ->
 
 @frozen
 class Far(Counters):
-    """What is to happen happens beyond the default bound."""
+    """Its goal is reachable only beyond the default bound."""
 
     @sometimes
     def three(self, s: State) -> bool:
@@ -191,7 +191,7 @@ def test_a_larger_bound_may_reach_a_sometimes_that_a_small_one_misses() -> None:
 
 @frozen
 class Lease(Counters):
-    """Its second constant is written into the state: another value is another system."""
+    """Its second constant is stored in the state, so changing it gives a different system."""
 
     @action
     def count_the_other(self, s: State) -> State:
@@ -241,7 +241,7 @@ class Wide:
 
 @frozen
 class Noisy(Model[Wide]):
-    """Its bug needs `most=3`, and most steps do nothing for it."""
+    """Its bug needs `most=3`, and most steps are irrelevant to the bug."""
 
     most: int = 2
     bad: int = 4

@@ -72,7 +72,7 @@ class Pairs(Model[State]):
 
 @frozen
 class Reaches(Pairs):
-    """Its lemmas say less: one is overridden, one is gone."""
+    """It has weaker lemmas: one is overridden, and one is removed."""
 
     n_is_below_ten = None  # type: ignore[assignment]
 

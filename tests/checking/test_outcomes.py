@@ -341,7 +341,7 @@ class Number:
 
 @frozen
 class Rising(Model[Number]):
-    """A long way up to a height at which somebody notices."""
+    """A long chain of states that ends in a violation."""
 
     @initial
     def zero(self) -> Number:

@@ -339,7 +339,7 @@ def test_the_result_is_the_same_in_child_processes(cls, monkeypatch):
         traces = [prop.trace and prop.trace.steps for prop in result.violated]
         return result.exit_code, result.larger_bounds, result.notes, traces, passes
 
-    monkeypatch.setattr(budgets, "FIRST_STATES", 600)  # only then is there a trial in Python
+    monkeypatch.setattr(budgets, "FIRST_STATES", 600)  # only then does a trial run in Python
     monkeypatch.setattr(engines, "_is_worth_compiling", lambda *_: True)
     monkeypatch.setattr(budgets, "MIN_EFFORT", 30_000)
     baseline, children, fork = run(), [], os.fork

@@ -39,7 +39,7 @@ class Call:
 
 @frozen
 class Resending(Model[Call]):
-    """A request to an unreachable server is sent again for ever, which changes nothing."""
+    """A request to an unreachable server is resent forever, without changing the state."""
 
     @initial
     def start(self, reachable: bool) -> Call:

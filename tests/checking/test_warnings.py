@@ -1,4 +1,4 @@
-"""Warnings are exactly the notes that cast doubt on a pass."""
+"""Warnings are exactly the notes that weaken a pass."""
 
 from __future__ import annotations
 

@@ -52,7 +52,7 @@ def test_unexplained_survivors_exit_with_3(quorate: Quorate, tmp_path: Path) -> 
     ],
 )
 def test_an_invalid_call_exits_with_2(quorate: Quorate, arguments: list[str], message: str) -> None:
-    """So does a model that already violates a property, because its mutants would show nothing."""
+    """This includes a model that already violates a property, because its mutants would show nothing."""
     result = quorate("mutate", *arguments)
     assert result.exit_code == 2
     assert message in result.stderr

@@ -61,7 +61,7 @@ def test_the_host_header_may_omit_port_80(port: int, host: str) -> None:
 
 
 def test_a_query_must_be_posted_as_json(client: httpx.Client) -> None:
-    """So a form on another site cannot send one."""
+    """This prevents a form on another site from sending one."""
     assert client.post("/ask/look", json={}).json()["at"] == 0
     plain = client.post("/ask/look", content="{}", headers={"Content-Type": "text/plain"})
     assert plain.status_code == 415

@@ -21,7 +21,7 @@ from specs.consensus.raft.world import History
 
 @frozen
 class Writing(Server):
-    """What a server holds that may still be writing the end of its log."""
+    """The state of a server that may still be writing the end of its log."""
 
     written: Durable[Index] = 0
 
@@ -38,21 +38,21 @@ class EarlyServer(RaftServer[Writing, Never, Never]):
         return extend(super().boot(me), Writing)
 
     def recover(self, me: Node, node: Writing) -> Writing:
-        """What was not written yet is gone."""
+        """Entries that were not yet written are lost."""
         return super().recover(me, evolve(node, log=node.log[: node.written]))
 
     def timeout(self, me: Node, server: Writing, timer: Timer) -> Taken:
-        """A heartbeat does not wait for the disk, unless something counts as committed that is not written."""
+        """A heartbeat does not wait for the disk, unless an unwritten entry counts as committed."""
         if timer is Timer.HEARTBEAT and server.commit_index <= server.written:
             return super().timeout(me, server, timer)
         return self.after_write(super().timeout(me, server, timer))
 
     def receive(self, me: Node, server: Writing, sender: Node, message: Message) -> Taken:
-        """A leader counts itself when it looks at the answers of others, and its own log is written by then."""
+        """A leader counts itself when it processes replies, and by then its own log is written."""
         return self.heard(server, super().receive(me, server, sender, message))
 
     def heard(self, before: Writing, step: Taken) -> Taken:
-        """What comes of a message, by the state in which the server was."""
+        """The result of handling a message, given the server's previous state."""
         return self.after_write(step)
 
     def after_write(self, step: Taken) -> Taken:
@@ -63,7 +63,7 @@ class EarlyServer(RaftServer[Writing, Never, Never]):
 
 @frozen
 class RaftEarlyEntries(EarlyServer, Raft, Cluster[Node, Writing, Message, Timer, Command, Never, History]):
-    """A cluster of such servers, with all promises of `raft`."""
+    """A cluster of such servers, with all properties of `raft`."""
 
     @action
     def disk_is_done(self, w: State, node: Node) -> State | None:

@@ -269,7 +269,7 @@ def send_request(parts: Any, method: str, number: str) -> httpx.Response:
 
 
 def test_a_request_for_a_forgotten_transfer_gets_a_clear_error() -> None:
-    """So does a number that is dated in the future, which would be kept longer than all others."""
+    """This includes an id dated in the future, which would be kept longer than all others."""
     parts = assemble("two-phase-bank", NodeConfig("n1", ("n1", "n2"), {}, Timing(), "secret"))
     service: Any = parts.service
     known = Transfer("cash@n1", "ann@n2", 1).transaction_name(make_uuid7(3))

@@ -131,7 +131,7 @@ def test_a_leader_without_followers_writes_with_its_next_heartbeat(tmp_path):
 
 @frozen
 class OracleServer(StoreServer):
-    """The same rules.  As a subclass it takes no short cut where a follower hears its leader again."""
+    """The same rules. As a subclass, it skips the fast path for a repeated message from the leader."""
 
 
 @pytest.mark.parametrize("seed", range(12))

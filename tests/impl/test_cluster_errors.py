@@ -96,7 +96,7 @@ def test_a_token_or_authority_of_another_cluster_is_reported(alone: Path, tmp_pa
 
 
 def test_a_request_that_was_never_sent_is_reported_as_not_done(tmp_path: Path) -> None:
-    """If no node is running, the outcome is not in doubt."""
+    """If no node is running, the request definitely failed."""
     make(tmp_path / "cluster", ["n1", "n2", "n3"], "store")
     with StoreClient(tmp_path / "cluster", patience_s=0.1) as store, pytest.raises(Unanswered) as unanswered:
         store.put("a", b"1")

@@ -106,7 +106,7 @@ class Run:
 
 
 class Interpreter(BaseNode):
-    """Its request is the body of a handler."""
+    """It executes each request as the body of a handler."""
 
     numbers: Durable[list[int]] = [1, 2, 3]
     other: Durable[list[int]] = []

@@ -71,7 +71,7 @@ def test_a_request_that_is_not_enabled_is_refused() -> None:
 
 
 def test_the_loop_is_short_and_imports_only_the_language() -> None:
-    """So no protocol logic can hide in it."""
+    """This keeps protocol logic out of it."""
     tree = ast.parse(Path(impl.node.__file__).read_text())
     imported = {node.module for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)}
     assert imported == {

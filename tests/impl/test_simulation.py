@@ -204,7 +204,7 @@ def test_a_rule_that_raises_on_a_membership_change_is_a_node_failure() -> None:
 
 @frozen
 class CommitsAlone(SnapshotServer):
-    """A leader takes every entry of its own log for replicated."""
+    """A leader treats every entry of its own log as replicated."""
 
     def is_replicated(self, leader: Any, index: int) -> bool:
         return True

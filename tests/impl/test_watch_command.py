@@ -1,4 +1,4 @@
-"""`quorate kv watch` says how to go on when no node answers."""
+"""`quorate kv watch` explains how to resume when no node answers."""
 
 from __future__ import annotations
 

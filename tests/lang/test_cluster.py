@@ -51,7 +51,7 @@ class Server:
 
 @frozen
 class Do:
-    """What a client asks."""
+    """A client request."""
 
 
 Next = Step[Server, Node, Letter, Timer, bool]
@@ -60,7 +60,7 @@ W = World[Node, Server, Letter, Timer, bool]
 
 @frozen
 class Posts(NodeProtocol[Node, Server, Letter, Timer, Do, bool]):
-    """Whoever is asked, or started, posts letters to the others and answers."""
+    """A node that starts or gets a request sends letters to the others, and replies."""
 
     nodes: Size[Node] = 2
     at_start: bool = False
@@ -88,7 +88,7 @@ class Posts(NodeProtocol[Node, Server, Letter, Timer, Do, bool]):
 
 @frozen
 class Post(Posts, Cluster[Node, Server, Letter, Timer, Do, bool]):
-    """What may be seen in such a world."""
+    """Properties that observe such a cluster."""
 
     max_in_flight: Annotated[int, Between(1, 64)] = 8
 
@@ -118,7 +118,7 @@ def holds(result: Result, name: str) -> bool:
 
 @frozen
 class Named(Post):
-    """Helpers of a spec may be called whatever the environment does not ask for."""
+    """A spec's helpers may have any name that the environment does not reserve."""
 
     def called(self, server: Server, letter: Letter) -> bool:
         return letter in server.got

@@ -34,7 +34,7 @@ class Node(Sort, label="n"):
 
 @frozen
 class Question:
-    """What a node asks the other."""
+    """A query from one node to the other."""
 
 
 @frozen
@@ -44,12 +44,12 @@ class Waiter:
 
 @frozen
 class Go:
-    """What a client asks."""
+    """A client request."""
 
 
 @frozen
 class Asks(NodeProtocol[Node, Waiter, Question, None, Go]):
-    """Whoever is asked by a client asks the other node, and takes nothing more before it has an answer."""
+    """On a client request, a node queries its peer, and accepts no other request until the reply."""
 
     nodes: Size[Node] = 2
     answers: bool = False
@@ -71,7 +71,7 @@ class Asks(NodeProtocol[Node, Waiter, Question, None, Go]):
 
 @frozen
 class Asking(Asks, Cluster[Node, Waiter, Question, None, Go]):
-    """Two nodes; without `answers` both wait for ever."""
+    """Two nodes. Without `answers`, both wait forever."""
 
     requests: Annotated[int, Between(0, 9)] = 2
 
@@ -140,7 +140,7 @@ class Copier:
 
 @frozen
 class Copies(NodeProtocol[Node, Copier, Append, None, Go]):
-    """Whoever is asked sends the next entry to the other node, which keeps it on disk."""
+    """On a request, a node sends the next entry to its peer, which stores it on disk."""
 
     nodes: Size[Node] = 2
 
@@ -154,7 +154,7 @@ class Copies(NodeProtocol[Node, Copier, Append, None, Go]):
         return evolve(node, sent=node.sent + 1), appends
 
     def start(self, me: Node, node: Copier) -> Step[Copier, Node, Append, None]:
-        """After a crash nobody knows what got out: send all again."""
+        """After a crash it is unknown which entries were sent, so resend all of them."""
         others = [other for other in self.every(Node) if other != me]
         return node, tuple(Send(other, Append(item)) for item in range(node.sent) for other in others)
 
@@ -168,7 +168,7 @@ class Copies(NodeProtocol[Node, Copier, Append, None, Go]):
 
 @frozen
 class Copying(Copies, Cluster[Node, Copier, Append, None, Go]):
-    """Over links that keep order and lose nothing."""
+    """Uses ordered, lossless links."""
 
     fifo: bool = True
     requests: Annotated[int, Between(0, 9)] = 2
@@ -181,7 +181,7 @@ class Copying(Copies, Cluster[Node, Copier, Append, None, Go]):
 
 @frozen
 class CopyingOverQueues(Copying):
-    """Over queues that keep a message until what comes of it is written."""
+    """Uses queues that keep a message until its effects are written."""
 
     def taken_off(self, w: World[Node, Copier, Append, None]) -> frozenset[Packet[Node, Append]]:
         return frozenset()

@@ -74,7 +74,7 @@ START = State(frozenset({N2, N1}), Map.fill((N1, N2), 0), Bag([4, 2, 2]), (3, 1,
 
 @frozen
 class Abstract(Model[Other]):
-    """What the model below refines."""
+    """The model that the one below refines."""
 
     size: Size[Node] = 2
 
@@ -225,7 +225,7 @@ class Fewer(Everything):
 
 @frozen
 class Marked(Everything):
-    """A lemma that becomes a promise, and a promise that becomes a lemma."""
+    """Turns a lemma into a property, and a property into a lemma."""
 
     @always
     def a_lemma(self, s: State) -> bool:
@@ -410,7 +410,7 @@ def test_parameters_know_their_domains() -> None:
 
 @frozen
 class Base(Model[State]):
-    """What the mistakes below are made in."""
+    """The base class of the faulty models below."""
 
     size: Size[Node] = 2
 

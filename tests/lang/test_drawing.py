@@ -12,7 +12,7 @@ from checker.lang import Map, Model, Size, Sort, action, always, evolve, frozen,
 
 
 class Node(Sort, label="n"):
-    """Who holds a log."""
+    """A node with a log."""
 
 
 @frozen
@@ -27,7 +27,7 @@ class State:
 
 @frozen
 class Plain(Model[State]):
-    """Nodes that get something."""
+    """Nodes that receive entries."""
 
     nodes: Size[Node] = 2
 
@@ -91,7 +91,7 @@ def test_a_lane_shows_texts_boxes_and_labels() -> None:
 
 @pytest.mark.parametrize("cls", [Plain, Others, Marked, Counts])
 def test_a_model_without_hints_is_drawn_with_plain_values(cls: type[Model[Any]]) -> None:
-    """So is a model that uses the names of the hints for something else, and it can still be checked."""
+    """This includes a model that uses the names of the hints for other purposes. It can still be checked."""
     model = cls()
     state = Plain().start()
     assert draw_lane_state(model, min(state.logs, key=repr), state) is None

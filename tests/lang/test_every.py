@@ -10,7 +10,7 @@ T = TypeVar("T")
 
 
 class Apple(Sort):
-    """Something to count."""
+    """A sort to enumerate."""
 
 
 @frozen

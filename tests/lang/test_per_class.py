@@ -20,7 +20,7 @@ class Chosen:
 
 @frozen
 class Electing(Model[Chosen]):
-    """Whoever comes first becomes the leader."""
+    """The first node to act becomes the leader."""
 
     nodes: Size[Node] = 3
 
@@ -35,7 +35,7 @@ class Electing(Model[Chosen]):
 
 @frozen
 class ElectingAgain(Electing):
-    """The same, as a class of its own."""
+    """The same model as a separate class."""
 
 
 def test_each_class_is_analysed_once() -> None:

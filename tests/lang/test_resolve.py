@@ -70,7 +70,7 @@ class Proxy(Sort, label="x"):
 
 
 class Ghost(Sort):
-    """An identity of which no model says how many there are."""
+    """A sort whose size no model declares."""
 
 
 class Colour(Enum):

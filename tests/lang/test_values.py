@@ -349,20 +349,20 @@ def test_two_classes_with_the_same_name_are_distinguished() -> None:
     """Records, sorts and enums with the same name and content have different sort keys."""
 
     class Other:
-        """Another place for the names."""
+        """A second namespace for the same class names."""
 
         class Server(Sort):
-            """Not the server above."""
+            """A different class from the `Server` above."""
 
         @frozen
         class Entry:
-            """Not the record above."""
+            """A different class from the `Entry` above."""
 
             term: int
             colour: Any
 
         class Colour(Enum):
-            """Not the colours above."""
+            """A different enum from the one above."""
 
             RED = 1
 

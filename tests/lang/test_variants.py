@@ -13,7 +13,7 @@ from specs.transactions.transaction_commit import TransactionCommit
 
 @frozen
 class State:
-    """Whether it is on."""
+    """A single flag."""
 
     on: bool
 

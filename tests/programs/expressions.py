@@ -60,7 +60,7 @@ class Expressions:
 
     @contextmanager
     def without(self, path: str) -> Iterator[None]:
-        """Where it would make no sense to look at a value again."""
+        """Hide a value in a context where reading it again would make no sense."""
         before = self.scope
         self.scope = {name: type_ for name, type_ in before.items() if name != path}
         yield
@@ -268,7 +268,7 @@ class Expressions:
         return makers
 
     def equality(self) -> str:
-        """Two values of one kind that are in scope."""
+        """Compare two values of the same type that are in scope."""
         path, type_ = self.chance.of(list(self.scope.items()))
         operator = self.chance.of(["==", "!="])
         if type_ is COLOR:
@@ -278,9 +278,9 @@ class Expressions:
     # -- iteration over collections --
 
     def ranging(self, type_: Kind, depth: int, *, repeated: bool = False) -> str:
-        """A generator expression: an element, one or two domains, and a condition at times.
+        """A generator expression with an element, one or two domains, and sometimes a condition.
 
-        With `repeated`, how often a value comes counts; it does for sets all the same.
+        With `repeated`, the multiplicity of a value matters, even for sets.
         """
         names: dict[str, Kind] = {}
         clauses = []

@@ -193,7 +193,7 @@ class ModelMaker(Statements):
         return f"evolve(s, {', '.join(f'{name}={value}' for name, value in values.items())})"
 
     def within(self, kind: Kind, text: str) -> str:
-        """Most often, a value cut down to the bounds of its type, so that there are states to go on from."""
+        """Usually clamp a value to the bounds of its type, so that the search has successors."""
         if self.chance.coin(4):
             return text
         match kind:

@@ -54,7 +54,7 @@ class Statements(Collections):
         return self.chance.of(options)()
 
     def some_kind(self) -> Kind:
-        """The kind of a local: simple, or of something in scope."""
+        """The type of a local: a simple type, or that of a value in scope."""
         return self.chance.of([INT, BOOL, COLOR, set_of(NODE), *list(self.scope.values())[:8]])
 
     def assignment(self, depth: int) -> Lines:
@@ -84,7 +84,7 @@ class Statements(Collections):
         return lines
 
     def narrowing(self, path: str, kind: Kind, result: Callable[[], str], depth: int) -> Lines:
-        """An early return for None, and the value known afterwards."""
+        """An early return for None, which narrows the value afterwards."""
         assert isinstance(kind, Option)
         with self.without(path):
             lines = [f"if {path} is None:", f"    return {result()}"]

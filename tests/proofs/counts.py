@@ -8,7 +8,7 @@ from checker.lang import Between, Map, Model, Size, Sort, action, always, evolve
 
 
 class Thread(Sort, label="t"):
-    """Who reads and writes."""
+    """A reader or writer."""
 
 
 # -- a lock of many readers or one writer, with a count -------------------------------------------
@@ -16,7 +16,7 @@ class Thread(Sort, label="t"):
 
 @frozen
 class Room:
-    """Who is inside, and how many readers the lock believes in."""
+    """The threads that are inside, and the lock's count of readers."""
 
     readers: frozenset[Thread]
     writer: Thread | None
@@ -25,7 +25,7 @@ class Room:
 
 @frozen
 class ReadWriteLock(Model[Room]):
-    """A writer looks at the count alone."""
+    """A writer checks only the count."""
 
     threads: Size[Thread] = 3
 
@@ -67,7 +67,7 @@ class ReadWriteLock(Model[Room]):
 
 @frozen
 class ReadWriteLockForgetful(ReadWriteLock):
-    """One who leaves takes another off the count."""
+    """A thread that leaves also removes another one from the count."""
 
     def after(self, count: int) -> int:
         return max(0, count - 2)
@@ -80,7 +80,7 @@ Version = Annotated[int, Between(0, "top")]
 
 @frozen
 class Read:
-    """What a thread has read, and when."""
+    """The value that a thread has read, and its version."""
 
     version: Version
     value: Version
@@ -97,7 +97,7 @@ class Cell:
 
 @frozen
 class Optimistic(Model[Cell]):
-    """A write counts only if nobody wrote since the read."""
+    """A write succeeds only if no other write happened since the read."""
 
     threads: Size[Thread] = 2
     top: Annotated[int, Between(1, 1000)] = 6

@@ -1,4 +1,4 @@
-"""Small locks whose safety is not inductive by itself: each needs a lemma or two that nobody wrote."""
+"""Small locks whose safety is not inductive by itself. Each needs one or two lemmas that are left out."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from checker.lang import Between, Map, Model, Size, Sort, action, always, evolve
 
 
 class Client(Sort, label="c"):
-    """Who wants the lock."""
+    """A client of the lock."""
 
 
 # -- a lock that is tested and set ----------------------------------------------------------------
 
 
 class Stage(Enum):
-    """What a client is doing."""
+    """The phase of a client."""
 
     IDLE = "idle"
     WAITING = "waiting"
@@ -71,7 +71,7 @@ class TestAndSet(Model[Mutex]):
 
 @frozen
 class TestAndSetWithQuestion(TestAndSet):
-    """The same, with a predicate that may only be asked while somebody owns the lock."""
+    """The same lock, with a predicate that is defined only while the lock has an owner."""
 
     def owner_is_inside(self, s: Mutex) -> bool:
         assert s.owner is not None
@@ -92,7 +92,7 @@ Token = Annotated[int, Between(0, "leases")]
 
 @frozen
 class Write:
-    """A client asks the storage to write, and shows its token."""
+    """A write request to the storage, with the client's token."""
 
     client: Client
     token: Token
@@ -157,7 +157,7 @@ class FencedLease(Model[Lease]):
 
 
 class Step(Enum):
-    """How far a process has come."""
+    """The program counter of a process."""
 
     IDLE = "idle"
     ASKED = "asked"
@@ -167,7 +167,7 @@ class Step(Enum):
 
 @frozen
 class Processes:
-    """Two processes, their flags, and who gives way to the other."""
+    """Two processes, their flags, and the one that yields."""
 
     at: Map[Client, Step]
     flag: Map[Client, bool]
@@ -176,7 +176,7 @@ class Processes:
 
 @frozen
 class Peterson(Model[Processes]):
-    """Each raises its flag, gives way to the other, and enters if the other does not want to or gives way."""
+    """Each process raises its flag and yields. It enters if the other is not interested or has yielded."""
 
     clients: Size[Client] = 2
 
@@ -228,7 +228,7 @@ Ticket = Annotated[int, Between(0, "tickets")]
 
 @frozen
 class Counter:
-    """The next ticket, the one that is served, and what everybody holds; 0 is no ticket."""
+    """The next ticket, the ticket being served, and each client's ticket (0 for none)."""
 
     next: Ticket
     serving: Ticket
@@ -238,7 +238,7 @@ class Counter:
 
 @frozen
 class TicketLock(Model[Counter]):
-    """Who wants to enter draws a ticket, and waits until it is called."""
+    """A client draws a ticket, and waits until it is called."""
 
     clients: Size[Client] = 2
     tickets: Annotated[int, Between(1, 9)] = 4

@@ -1,4 +1,4 @@
-"""Tiny models, of which everything is known: counters that break one thing each."""
+"""Tiny counters with known verdicts, each of which breaks one thing."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class Ring(Model[Point]):
 
 @frozen
 class RingWithLemma(Ring):
-    """The same with the lemma that makes it inductive."""
+    """The same ring, with the lemma that makes it inductive."""
 
     @lemma
     def x_is_even(self, s: Point) -> bool:
@@ -97,7 +97,7 @@ class Walk(Model[Point]):
 
 @frozen
 class Fenced(Walk):
-    """The same within a boundary: 5 is generated and looked at, 6 is never reached."""
+    """The same counter within a boundary: 5 is generated and checked, and 6 is never reached."""
 
     @boundary
     def up_to_4(self, s: Point) -> bool:
@@ -174,7 +174,7 @@ class RaisesBehindTheBoundary(RaisesBeyond):
 
 @frozen
 class BoundaryRaises(Escapes):
-    """The boundary itself cannot be asked of the initial state."""
+    """The boundary raises on the initial state."""
 
     @boundary
     def divides(self, s: Point) -> bool:

@@ -76,7 +76,7 @@ class Gauge:
 
 @frozen
 class Rises(Model[Gauge]):
-    """Nothing but the type of a field names `top`."""
+    """Only the type of a field mentions `top`."""
 
     top: Annotated[int, Between(1, 9)] = 2
 

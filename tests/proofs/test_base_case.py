@@ -70,7 +70,7 @@ class Line(Model[State]):
 
 @frozen
 class BeginsOutside(Line):
-    """Some of the initial states have no place in the types."""
+    """Some initial states are outside the bounds of their types."""
 
     @initial
     def elsewhere(self, at: Annotated[int, Between(4, 6)]) -> State:
@@ -79,7 +79,7 @@ class BeginsOutside(Line):
 
 @frozen
 class Guess:
-    """A lemma that somebody found elsewhere: here the second state violates it, and nothing leads to that."""
+    """An externally supplied lemma. The second initial state violates it, and no step leads to that state."""
 
     program: Program
     name: str = "guessed"

@@ -60,7 +60,7 @@ class Outside(Heats):
 
 @frozen
 class HotOutside(Outside):
-    """The same, and the first state is hot."""
+    """The same model, with a hot initial state."""
 
     @initial
     def start(self) -> Light:

@@ -22,7 +22,7 @@ from tests.proofs.small import Point, Ring, RingWithLemma, Walk
 
 @frozen
 class Rises(Walk):
-    """What it is to reach, it reaches."""
+    """Its `sometimes` property is reachable."""
 
     @sometimes
     def x_is_2(self, s: Point) -> bool:

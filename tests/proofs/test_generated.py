@@ -32,10 +32,10 @@ DEPTH = 4
 
 
 class Maker(ModelMaker):
-    """Makes models that go further, with more properties, some of which only few states violate."""
+    """Generates deeper models with more properties, some of which only a few states violate."""
 
     def action(self, place: int) -> list[Lines]:
-        """An action like any, and one that changes a field a little, behind a guard."""
+        """An ordinary action, and a guarded one that changes a field slightly."""
         name, kind = self.chance.of(self.state.fields)
         parameter, value = self.moved(f"s.{name}", kind)
         with self.knowing({"s": self.state, "n": NODE}):

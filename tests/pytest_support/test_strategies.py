@@ -66,7 +66,7 @@ class Pair:
 
 @frozen
 class State:
-    """One field of every kind."""
+    """One field of every type."""
 
     flag: bool
     number: Annotated[int, Between(-1, "most")]

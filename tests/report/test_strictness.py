@@ -19,7 +19,7 @@ from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUn
 
 @frozen
 class Ended:
-    """What a command ends with."""
+    """The result with which a command ends."""
 
     exit_code: int
     warnings: tuple[str, ...] = ()

@@ -119,7 +119,7 @@ def test_a_tombstone_is_kept_while_an_older_write_may_be_in_flight() -> None:
 
 
 class Table:
-    """What a running system has in place of a total map: it grows, and can only be asked for one thing at a time."""
+    """The runtime's replacement for a total map. It grows, and supports only lookups of single keys."""
 
     def __init__(self, content: dict[Any, Any] | None = None) -> None:
         self.content = content or {}

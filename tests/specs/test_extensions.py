@@ -22,7 +22,7 @@ ROOT = Path(__file__).resolve().parents[2]
 
 @frozen
 class RaftOfItsVoters(RaftCompacts):
-    """Broken: a majority is counted of those that have voted for the server."""
+    """Broken: the majority is computed over only the nodes that voted for the server."""
 
     def voters(self, server: Compacted) -> frozenset[Node]:
         return server.votes

@@ -278,7 +278,7 @@ class ConsensusOnNothing(Consensus):
 
 @frozen
 class HearsAllThatIsSent(TwoPhaseCommit):
-    """A subset the wrong way round: what is sent need not be heard yet."""
+    """The subset relation is reversed: a message that was sent need not have arrived yet."""
 
     def commit_validity(self, s: CommitState) -> bool:
         return all(rm in s.heard for rm in self.every(RM) if Prepared(rm) in s.sent)

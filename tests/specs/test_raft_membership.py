@@ -35,7 +35,7 @@ def leader(*log: tuple[int, object], commit: int, learner_has: int = 0) -> Serve
 
 
 def test_the_latest_configuration_applies_before_it_is_committed() -> None:
-    """So a leader and its followers may use different configurations."""
+    """As a result, a leader and its followers may use different configurations."""
     singleton = configuration({ONE})
     assert MODEL.configuration(leader((1, FIRST), (2, singleton), commit=1)) == singleton
 

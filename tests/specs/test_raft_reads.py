@@ -82,7 +82,7 @@ def test_a_read_waits_for_the_first_entry_of_a_leader() -> None:
 
 
 def test_a_leader_repeats_its_confirmation_request_with_the_heartbeat() -> None:
-    """So a read does not wait forever if the request was lost."""
+    """Otherwise a read would wait forever if the request was lost."""
     servers, leader = elect_leader()
     servers.step(leader, Timeout(Timer.HEARTBEAT))
     servers.settle()

@@ -74,7 +74,7 @@ def test_a_leader_that_has_handed_over_votes_for_its_successor() -> None:
 
 @frozen
 class Full(Compacted, Transferring, Connected):
-    """What a server of all three holds."""
+    """The state of a server that has all three extensions."""
 
 
 @frozen

@@ -18,7 +18,7 @@ from specs.locks.serialisation import Transaction
 
 @frozen
 class WaitsForTheLock(OptimisticLockSketch):
-    """Whoever does not get the lock waits: a pessimistic lock."""
+    """A pessimistic lock: a client that fails to get it waits."""
 
     def goes_on_without(self) -> bool:
         return False
@@ -26,7 +26,7 @@ class WaitsForTheLock(OptimisticLockSketch):
 
 @frozen
 class ComparesAtTheWrite(OptimisticLockSketch):
-    """Nobody cares for the lock, and a write needs that the number is as it was read."""
+    """Clients ignore the lock, and a write succeeds only if the number is unchanged since the read."""
 
     def may_write(self, s: optimistic_lock_sketch.State, t: Transaction) -> bool:
         item = s.local[t].item
@@ -60,7 +60,7 @@ def test_the_optimistic_lock_must_wait_or_compare_versions() -> None:
 
 
 def test_the_sketch_is_correct_for_a_single_transaction() -> None:
-    """So a single-threaded test would find nothing."""
+    """A single-threaded test would therefore find nothing."""
     assert violated_names(OptimisticLockSketch(transactions=1)) == set()
 
 

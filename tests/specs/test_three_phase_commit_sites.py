@@ -38,7 +38,7 @@ def committable(*args: Site) -> Local:
 
 
 def sent_messages(step: Next) -> set[tuple[Site, Message]]:
-    """What a step sends, and to whom."""
+    """The messages that a step sends, with their recipients."""
     return {(effect.to, effect.message) for effect in step[1] if isinstance(effect, Send)}
 
 
@@ -61,7 +61,7 @@ def test_each_property_depends_on_the_documented_assumptions() -> None:
 
 @frozen
 class WaitsForTheLiving(ThreePhaseCommitSites):
-    """A site that has crashed waits until somebody knows the decision."""
+    """A site that has crashed waits until some site knows the decision."""
 
     def on_crashed(self, me: Site, local: Local, sender: Site) -> Next:
         return local, ()

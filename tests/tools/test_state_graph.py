@@ -76,7 +76,7 @@ class NearTheStart(TwoPhaseCommit):
 
 @frozen
 class Stuck(Stops):
-    """One of two beginnings leads nowhere."""
+    """One of two initial states has no successor."""
 
     @initial
     def begins_late(self) -> Count:

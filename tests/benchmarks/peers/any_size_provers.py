@@ -66,7 +66,7 @@ class Prover(Protocol):
 
     @property
     def name(self) -> str:
-        """What the table calls it."""
+        """The name shown in the table."""
         ...
 
     def prove(self, case: Case, seed: int) -> Proof:
@@ -76,7 +76,7 @@ class Prover(Protocol):
 
 @frozen
 class Ours:
-    """`quorate prove --any-size`: with `everything` as it is, otherwise for the safety property alone."""
+    """`quorate prove --any-size`, for all properties if `everything` is set, otherwise only for safety."""
 
     cache: Path
     everything: bool
@@ -127,15 +127,15 @@ class Peer:
         raise NotImplementedError
 
     def model(self, case: Case) -> Path:
-        """Its model of a protocol."""
+        """This prover's model of a protocol."""
         return BENCHMARKS / self.name.lower() / f"{case.spec.replace('-', '_')}{self.suffix}"
 
     def check(self, model: Path, seed: int) -> Process:
-        """Check a model, whatever comes of it."""
+        """Run the prover on a model, without checking the outcome."""
         return measured(self.command(Path(model.name), seed), cwd=model.parent)
 
     def accepts(self, done: Process) -> bool:
-        """Whether all is proved.  The exit code is not enough: mypyvy ends with 0 where Z3 gives up."""
+        """True if everything is proved. The exit code is not enough: mypyvy exits with 0 when Z3 gives up."""
         return done.exit_code == 0 and done.output.strip().splitlines()[-1:] == [self.success]
 
     def prove(self, case: Case, seed: int) -> Proof:
@@ -155,7 +155,7 @@ class Ivy(Peer):
     program: Path = Path()
 
     def find(self, cache: Path) -> Path | None:
-        """The program, if it is there without an installation."""
+        """The path of the program, if it is already installed."""
         if given := os.environ.get("IVY_CHECK"):
             return _program(given, "IVY_CHECK")
         found = shutil.which("ivy_check") or shutil.which(cache / "ivy" / "bin" / "ivy_check")

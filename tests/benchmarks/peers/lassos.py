@@ -35,7 +35,7 @@ Fairness = Literal["as declared", "the TM may wait", "none"]
 
 @frozen
 class LivenessRun:
-    """One measured check: the seconds of its phases, those to the answer, and the process's peak."""
+    """One measured check: the time of each phase, the total time, and the peak memory."""
 
     distinct: int
     edges: int
@@ -68,7 +68,7 @@ class LivenessPeer(Protocol):
 
 @define
 class Checked:
-    """`check` on the native engine; `violated` says what must come of it, `edges` how many the graph has."""
+    """`check` on the native engine. `violated` is the expected verdict, and `edges` the size of the graph."""
 
     spec: str
     constants: str
@@ -126,7 +126,7 @@ class NestedSpin:
 
     @property
     def violated(self) -> bool:
-        """Whether somebody may never decide."""
+        """True if some participant may never decide."""
         return self.fairness != "as declared"
 
     def build(self, cache: Path) -> None:

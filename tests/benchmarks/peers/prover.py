@@ -30,7 +30,7 @@ VIOLATED = "violated"
 
 @frozen
 class ProofRun:
-    """One measured proof: what came of it, its own seconds, and the cost of the whole process."""
+    """One measured proof: its outcome, its own time, and the cost of the whole process."""
 
     outcome: str
     queries: int
@@ -42,7 +42,7 @@ class ProofRun:
 
 @frozen
 class Proving:
-    """`quorate prove` of one model; with `steps`, the violation of `property` in so many steps is looked for."""
+    """`quorate prove` on one model. With `steps`, it looks for a violation of `property` of that length."""
 
     spec: str
     constants: str
@@ -56,7 +56,7 @@ class Proving:
         return ", ".join(word for word in words if word)
 
     def run(self, seed: int, cache: Path) -> ProofRun:
-        """Prove, or refute, once; `WrongResult` where something else came of it."""
+        """Run the proof or refutation once. Raises `WrongResult` on an unexpected outcome."""
         options = {
             "induction": ["--method", "induction"],
             "bmc": ["--method", "bmc", "--depth", str((self.steps or 0) + 1)],
@@ -85,7 +85,7 @@ class Proving:
         )
 
     def checked(self, result: dict[str, Any]) -> str:
-        """What came of it, for the table."""
+        """The outcome, for the table."""
         expected = PROVED if self.steps is None else VIOLATED
         props = [prop for prop in result["properties"] if prop["title"] in self.properties]
         for prop in props:

@@ -56,7 +56,7 @@ class Quorate:
 
     @property
     def properties(self) -> list[str]:
-        """All but refinements, which cost as much as the search, and which other programs do not have."""
+        """All properties except refinements, which cost as much as the search and which other tools lack."""
         declared = declare(instantiate(find(self.spec), ())).properties
         return [*(prop.name for prop in declared), "deadlock_freedom"]
 

@@ -52,7 +52,7 @@ class RM(Sort):
 
 
 class Phase(Enum):
-    """How far a resource manager has come."""
+    """The progress of a resource manager."""
 
     WORKING = "working"
     PREPARED = "prepared"

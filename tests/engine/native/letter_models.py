@@ -22,11 +22,11 @@ from checker.lang.temporal import taken
 
 
 class Node(Sort, label="n"):
-    """Who has a lamp, or a counter."""
+    """The owner of a lamp or a counter."""
 
 
 class Light(Enum):
-    """What a lamp shows."""
+    """The colour of a lamp."""
 
     RED = 1
     GREEN = 2
@@ -50,7 +50,7 @@ def is_green(s: Lit, node: Node) -> bool:
 
 @frozen
 class Lamps(Model[Lit]):
-    """Anybody switches a lamp, and the count goes up or not, until its bound."""
+    """Any node may switch a lamp, which may increment a bounded counter."""
 
     nodes: Size[Node] = 3
 
@@ -120,16 +120,16 @@ class Counters(Model[Pair]):
 
 @frozen
 class Hops:
-    """How far everybody has come."""
+    """The position of each node."""
 
     at: Map[Node, Annotated[int, Between(0, 30)]]
 
 
 @frozen
 class Leapfrog(Model[Hops]):
-    """Whoever is behind leaps over the other: never from one form of an orbit to another form.
+    """The node that is behind jumps over the other, so no step stays within an orbit.
 
-    From ten on a number comes up that generated code cannot hold.
+    From ten on, a number arises that generated code cannot represent.
     """
 
     nodes: Size[Node] = 2

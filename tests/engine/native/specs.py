@@ -32,7 +32,7 @@ Small = Annotated[int, Between(0, "most")]
 
 @frozen
 class Tally:
-    """A number, and what it was."""
+    """A number and its previous value."""
 
     count: Small
     past: Annotated[tuple[Small, ...], MaxLen(3)]
@@ -107,7 +107,7 @@ class Judges(Detour):
 
 @frozen
 class Spot:
-    """A place on a board, and a count that is never changed."""
+    """A position on a board, and a counter that never changes."""
 
     row: Annotated[int, Between(0, 109)]
     column: Annotated[int, Between(0, 109)]
@@ -135,7 +135,7 @@ class Board(Model[Spot]):
 
 @frozen
 class Fenced(Detour):
-    """A boundary beyond which a property fails, although nothing there is stored."""
+    """A property fails beyond the boundary, where no state is stored."""
 
     factor: Annotated[int, Between(1, 10**9)] = 1
 
@@ -150,7 +150,7 @@ class Fenced(Detour):
 
 @frozen
 class Ring:
-    """Who holds the token, and who has held it."""
+    """The current and the previous holders of the token."""
 
     token: Node
     held: Map[Node, bool]
@@ -158,7 +158,7 @@ class Ring:
 
 @frozen
 class Passing(Model[Ring]):
-    """A token goes from anybody to anybody; nobody gets it twice."""
+    """A token passes between any two nodes, and no node gets it twice."""
 
     nodes: Size[Node] = 4
 
@@ -187,7 +187,7 @@ class Marks:
 
 @frozen
 class Marking(Model[Marks]):
-    """A set gets a member beyond the bounds of its type, for which its bits have no place."""
+    """A set gains a member outside the bounds of its type, which its bitmask cannot represent."""
 
     most: Annotated[int, Between(1, 9)] = 3
 
@@ -216,7 +216,7 @@ class Wide:
 
 @frozen
 class Endless(Model[Wide]):
-    """More states than anybody has memory for."""
+    """More states than fit in any machine's memory."""
 
     @initial
     def none(self) -> Wide:
@@ -229,7 +229,7 @@ class Endless(Model[Wide]):
 
 @frozen
 class Letter:
-    """One of some ten thousand messages."""
+    """One of about ten thousand messages."""
 
     sender: Node
     to: Node
@@ -238,7 +238,7 @@ class Letter:
 
 @frozen
 class Post:
-    """What is under way."""
+    """The messages in flight."""
 
     sent: Annotated[frozenset[Letter], Capacity("room")]
 
@@ -358,7 +358,7 @@ Rank = Annotated[int, Between(0, 40)]
 
 @frozen
 class Line:
-    """Who stands where in a line; 0 is nowhere."""
+    """Each node's position in a queue, or 0 if it is not queued."""
 
     length: Rank
     rank: Map[Node, Rank]
@@ -366,7 +366,7 @@ class Line:
 
 @frozen
 class Queueing(Model[Line]):
-    """Everybody joins a line, in any order: as many full lines as there are permutations."""
+    """The nodes join a queue in any order, so there is one full queue per permutation."""
 
     nodes: Size[Node] = 40
 
@@ -381,14 +381,14 @@ class Queueing(Model[Line]):
 
 @frozen
 class Hands:
-    """On which rung everybody is."""
+    """The rung that each node is on."""
 
     at: Map[Node, Small]
 
 
 @frozen
 class Ladder(Model[Hands]):
-    """Everybody climbs in turn: very deep, with few states on each level."""
+    """The nodes climb in turn. The search is very deep, with few states per level."""
 
     nodes: Size[Node] = 2
     most: Annotated[int, Between(1, 10**6)] = 9
@@ -415,7 +415,7 @@ class Ladder(Model[Hands]):
 
 @frozen
 class Falls(Ladder):
-    """Whoever reaches the top has done what must never be done."""
+    """Reaching the top violates an invariant."""
 
     @always
     def not_at_the_top(self, s: Hands) -> bool:
@@ -447,7 +447,7 @@ class Nothing(Model[Tally]):
 
 @frozen
 class AssertsNothingMore(Detour):
-    """An action that gives up without a word."""
+    """An action fails an assertion that has no message."""
 
     def forget(self, s: Tally) -> Tally | None:
         assert s.count < 3

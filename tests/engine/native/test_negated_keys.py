@@ -8,14 +8,14 @@ from checker.lang import Map, Model, action, always, frozen, initial
 
 @frozen
 class Pair:
-    """Something for each truth value."""
+    """One value for True and one for False."""
 
     of: Map[bool, bool]
 
 
 @frozen
 class Opposites(Model[Pair]):
-    """Each side is set only while the opposite one is not, and cleared where the other is."""
+    """Each side can be set only while the other is clear, and cleared while the other is set."""
 
     @initial
     def begin(self) -> Pair:

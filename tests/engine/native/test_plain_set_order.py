@@ -80,7 +80,7 @@ class MiddleLast(Picks):
 
 @frozen
 class OneOrder(Picks):
-    """Gives 1 only if the members of `wanted` come in that order."""
+    """Returns 1 only if the members are iterated in the order of `wanted`."""
 
     wanted: tuple[int, ...] = (0, 3, 1, 2)
 

@@ -34,7 +34,7 @@ counter = 0
 
 @frozen
 class Cell:
-    """One digit, and some collections to put things into."""
+    """One digit, and a few collections."""
 
     n: Digit
     items: Annotated[frozenset[Digit], Capacity(3)]
@@ -47,7 +47,7 @@ START = Cell(0, frozenset(), Map.fill((False, True), 0), Bag())
 
 @frozen
 class Sound(Model[Cell]):
-    """Does nothing wrong; each model below overrides one method and does."""
+    """A correct model. Each model below overrides one method with a mistake."""
 
     @initial
     def start(self) -> Cell:
@@ -246,7 +246,7 @@ class PropertyIsNoBool(Sound):
 
 @frozen
 class SometimesIsNoBool(Sound):
-    """Has a `sometimes` that is None."""
+    """Has a `sometimes` property that returns None."""
 
     def anywhere(self, s: Cell) -> bool:
         return None  # type: ignore[return-value]

@@ -23,7 +23,7 @@ class Height:
 
 @frozen
 class Climbs(Model[Height]):
-    """Something goes wrong at one height."""
+    """Raises an error at one height."""
 
     action_at: int = -1
     property_at: int = -1

@@ -211,7 +211,7 @@ CALLS = itertools.count()
 
 @frozen
 class Counting(Base):
-    """Its property is true every other time."""
+    """Its property is true on every second evaluation."""
 
     @always
     def every_other_time(self, s: State) -> bool:
@@ -239,7 +239,7 @@ class FarAway(Base):
 
 @frozen
 class OfAnotherKind(Base):
-    """All engines have to say so: one compiled the parameter's type, and another asked nobody."""
+    """Every engine must report it. One used to compile the parameter's type, and another skipped the check."""
 
     def numbers(self) -> range:
         return range(2)
@@ -328,7 +328,7 @@ def test_two_bounds_are_both_kept() -> None:
 
 @frozen
 class Explodes(Base):
-    """One action with more witnesses than there is time."""
+    """One action has too many argument combinations to enumerate in time."""
 
     @initial
     def full(self) -> State:

@@ -32,7 +32,7 @@ class Hand:
 
 @frozen
 class Clock(Model[Hand]):
-    """A clock that may start at any hour and ticks on for ever."""
+    """A clock that may start at any hour and ticks forever."""
 
     hours: Annotated[int, Between(1, 100)] = 3
 

@@ -53,7 +53,7 @@ def test_a_search_stopped_among_the_initial_states_has_no_complete_level() -> No
 
 
 def test_a_violation_completes_the_level_that_shows_it() -> None:
-    """A breadth-first search goes on to the end of the level that it expands."""
+    """A breadth-first search finishes the level that it is expanding."""
     seen = run_search(TwoPhaseCommitUnilateralAbort(rms=2), symmetry=False)
     all_levels = run_search(TwoPhaseCommitUnilateralAbort(rms=2), symmetry=False, keep_going=True).levels
     deepest = max(violation.depth for violation in seen.violations)

@@ -24,7 +24,7 @@ from checker.lang import (
 
 
 class Client(Sort, label="c"):
-    """Somebody who asks."""
+    """A client that sends requests."""
 
 
 Few = Annotated[int, Between(0, "crashes")]
@@ -32,7 +32,7 @@ Few = Annotated[int, Between(0, "crashes")]
 
 @frozen
 class Asking:
-    """Who has asked, how often something has crashed, and how long all have waited."""
+    """The clients that have sent a request, the number of crashes, and the waiting time."""
 
     asked: Map[Client, bool]
     crashed: Few
@@ -41,7 +41,7 @@ class Asking:
 
 @frozen
 class Unanswered(Model[Asking]):
-    """Clients ask, and nobody answers; what still may happen is a crash."""
+    """Requests are never answered. Only a crash remains possible."""
 
     clients: Size[Client] = 2
     crashes: Annotated[int, Between(0, 9)] = 1
@@ -69,7 +69,7 @@ class Unanswered(Model[Asking]):
 
 @frozen
 class UnansweredAndUnmarked(Unanswered):
-    """The crash is an action like any other: one more is a way out, whatever the bounds say."""
+    """The crash is an ordinary action, so another crash prevents a deadlock regardless of the bounds."""
 
     @action
     def crashes_once_more(self, s: Asking) -> Asking | None:
@@ -90,7 +90,7 @@ class UnansweredBehindABoundary(Unanswered):
 
 @frozen
 class Polling(Unanswered):
-    """Who has asked looks again and again whether there is an answer."""
+    """A client polls repeatedly for the answer to its request."""
 
     @action
     def polls(self, s: Asking, c: Client) -> Asking | None:
@@ -99,7 +99,7 @@ class Polling(Unanswered):
 
 @frozen
 class PollingAndLeaving(Polling):
-    """The clients may wait for ever."""
+    """The clients may wait forever."""
 
     @final
     def nobody_minds(self, s: Asking) -> bool:
@@ -108,7 +108,7 @@ class PollingAndLeaving(Polling):
 
 @frozen
 class PollingWhileItLasts(Polling):
-    """Who polls loses patience, and the bound on it is reached: nobody knows what would come after."""
+    """Polling increments a counter up to its bound, so the behaviour after that is unknown."""
 
     @action
     def loses_patience(self, s: Asking) -> Asking | None:

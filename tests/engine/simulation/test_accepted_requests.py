@@ -22,7 +22,7 @@ class Pong:
 
 
 class Forgetful(BaseNode, replies=Call):
-    """Asks a peer once for each request."""
+    """Sends one query to a peer for each request."""
 
     waiting: set[int] = set()
 

@@ -52,7 +52,7 @@ class Colour(Enum):
 
 
 class Item(Sort):
-    """Something that is proposed."""
+    """A proposed value."""
 
 
 @frozen

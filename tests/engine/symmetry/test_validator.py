@@ -21,7 +21,7 @@ check = partial(checker.check, engine="python")
 
 @frozen
 class Record:
-    """What a node knows."""
+    """The state of one node."""
 
     term: int
     voted: Peer | None

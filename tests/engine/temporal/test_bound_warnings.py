@@ -100,7 +100,7 @@ class Retry(Model[Message]):
 
 @frozen
 class RetryWithin(Retry):
-    """The same, with a boundary in place of a bound of the type."""
+    """The same retry loop, limited by a boundary instead of a bound on the type."""
 
     most: int = 5
 
@@ -111,7 +111,7 @@ class RetryWithin(Retry):
 
 @frozen
 class ForgetfulRetry(Retry):
-    """The same, without counting: so that losing it for ever is a behaviour."""
+    """The same retry loop without a counter, so losing every message is a behaviour."""
 
     @action(fair="weak")
     def send(self, s: Message) -> Message | None:
@@ -154,7 +154,7 @@ class Clock:
 
 @frozen
 class Ticking(Model[Clock]):
-    """A clock that ticks for ever, and somebody who is answered whatever the time is."""
+    """A clock that ticks forever, and a request that is answered regardless of the time."""
 
     @initial
     def start(self) -> Clock:

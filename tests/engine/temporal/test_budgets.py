@@ -187,7 +187,7 @@ def test_running_out_of_memory_for_the_graph_is_reported() -> None:
 
 
 def test_a_native_graph_that_is_interrupted_is_reported() -> None:
-    """The interruption comes when the search has stored its last state."""
+    """The interruption arrives after the search has stored its last state."""
     seen: list[Progress] = []
     result = check_natively(
         8, progress=seen.append, stopped=lambda: bool(seen) and seen[-1].states == STATES[8], workers=1

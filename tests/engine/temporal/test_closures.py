@@ -48,7 +48,7 @@ def is_done(task: int, s: Tasks) -> bool:
 
 @frozen
 class Late(Model[Tasks]):
-    """Three tasks, of which only the last is ever done: so nothing that is about each of them holds."""
+    """Three tasks, of which only the last ever finishes, so no property of all tasks holds."""
 
     @initial
     def start(self) -> Tasks:

@@ -140,12 +140,12 @@ def test_a_cyclic_lasso_is_described_as_recurring() -> None:
 
 
 class Cat(Sort, label="c"):
-    """Somebody who sleeps."""
+    """A cat that may sleep."""
 
 
 @frozen
 class Awake:
-    """Who is awake."""
+    """The cats that are awake."""
 
     awake: Map[Cat, bool]
 

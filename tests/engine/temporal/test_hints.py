@@ -21,14 +21,14 @@ from tests.engine.temporal.oracle import graph_of
 
 @frozen
 class Step:
-    """Where somebody is."""
+    """The phase of a request."""
 
     at: Annotated[int, Between(0, 2)]
 
 
 @frozen
 class Asks(Model[Step]):
-    """Somebody asks, and is answered, or the answer is lost."""
+    """A request is sent, and is either answered or lost."""
 
     patience: int = 1
 
@@ -51,7 +51,7 @@ class Asks(Model[Step]):
 
 @frozen
 class AnsweredByFault(Asks):
-    """Only a fault leads on."""
+    """Only a fault makes progress."""
 
     @action(fault=True)
     def is_answered(self, s: Step) -> Step | None:
@@ -60,7 +60,7 @@ class AnsweredByFault(Asks):
 
 @frozen
 class Beyond(Asks):
-    """The answer lies beyond the bounds, and one may also leave without asking."""
+    """The answer lies beyond the bounds, and the client may also leave without a request."""
 
     @action
     def is_answered(self, s: Step) -> Step | None:
@@ -72,7 +72,7 @@ class Beyond(Asks):
 
 
 def test_a_hint_names_the_constants_that_it_was_tried_with() -> None:
-    """What holds for one size may fail for a larger one."""
+    """A property that holds for one size may fail for a larger one."""
     hints = judged(run(Asks()))["answered"].hints
     assert hints == ("it holds under weak fairness of `is_answered` (tried with patience=1 only).",)
 

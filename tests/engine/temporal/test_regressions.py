@@ -38,7 +38,7 @@ each_engine = pytest.mark.parametrize("engine", ENGINES)
 
 @frozen
 class Roads(Walk):
-    """Two roads from 0 to 3: by 1, which is found first, and by 2."""
+    """Two paths from 0 to 3: through 1, which is found first, and through 2."""
 
     jumps: Pairs = ((0, 1), (0, 2), (1, 3), (2, 3))
 
@@ -61,7 +61,7 @@ class Roads(Walk):
 
 @frozen
 class Roundabout(Roads):
-    """The second road goes round for ever, by way of 0, which was explored when it comes back."""
+    """The second path loops forever through 0, which is already explored when the search returns to it."""
 
     jumps: Pairs = ((0, 1), (0, 2), (1, 3), (2, 4), (4, 0))
 
@@ -140,7 +140,7 @@ def test_tla_rs_a_loop_has_the_steps_of_the_model_in_their_order(engine: str) ->
 
 @frozen
 class Once(Model[Tick]):
-    """One step, which nobody has to take; or has to, if it is fair."""
+    """A single step, which is optional unless it is fair."""
 
     @initial
     def zero(self) -> Tick:
@@ -169,7 +169,7 @@ def test_tla_rs_a_behaviour_may_stop_where_fairness_does_not_forbid_it(engine: s
 
 @frozen
 class Grow(Model[Tick]):
-    """Grows by nothing or by one; growing by nothing is no step, so fairness asks for the other."""
+    """Grows by zero or one. Growing by zero is stuttering, so fairness forces growth by one."""
 
     @initial
     def zero(self) -> Tick:
@@ -186,7 +186,7 @@ class Grow(Model[Tick]):
 
 @frozen
 class Idle(Grow):
-    """The step that changes nothing is another action's, as it is in the model of the same meaning."""
+    """An equivalent model, in which the stuttering step belongs to a separate action."""
 
     @action
     def idle(self, s: Tick) -> Tick | None:
@@ -234,7 +234,7 @@ class Counter(Model[Tick]):
 
 @frozen
 class Driven(Counter):
-    """It has to go on counting, so that no fair behaviour stays within the bounds."""
+    """Fairness forces it to keep counting, so no fair behaviour stays within the bounds."""
 
     @action(fair="weak")
     def count(self, s: Tick) -> Tick:

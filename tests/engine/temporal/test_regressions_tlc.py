@@ -60,7 +60,7 @@ class Lamp:
 
 @frozen
 class Switch(Model[Lamp]):
-    """Anybody may switch at any time."""
+    """Any node may switch at any time."""
 
     @initial
     def dark(self) -> Lamp:
@@ -98,7 +98,7 @@ def test_tlc_971_several_workers_miss_no_violation(engine: str, workers: int | N
 
 @frozen
 class BothWays(Model[Tick]):
-    """One action turns the ring, the other leads anywhere, so also back."""
+    """One action rotates the ring. The other leads to any state, including the previous one."""
 
     @initial
     def zero(self) -> Tick:
@@ -193,16 +193,16 @@ def test_tlc_604_constant_subformulas_neither_cause_nor_hide_a_violation(engine:
 
 
 class Node(Sort, label="n"):
-    """Who takes part."""
+    """A participant."""
 
 
 class Word(Sort, label="w"):
-    """What is said."""
+    """A broadcast value."""
 
 
 @frozen
 class Air:
-    """What was said, and who heard what."""
+    """The words that were sent, and the nodes that received each."""
 
     said: Word | None
     heard: Map[Node, Word | None]
@@ -210,7 +210,7 @@ class Air:
 
 @frozen
 class Broadcast(Model[Air]):
-    """One word is said, and everybody hears it in the end."""
+    """One word is broadcast, and every node eventually receives it."""
 
     nodes: Size[Node] = 2
     words: Size[Word] = 2
@@ -259,14 +259,14 @@ class Lit(Enum):
 
 @frozen
 class Fire:
-    """Who is hot; one after the other becomes it."""
+    """The nodes that are hot. They become hot one at a time."""
 
     at: Map[Node, Lit]
 
 
 @frozen
 class Juggling(Model[Fire]):
-    """One node is hot, and hands that on: in one orbit, by steps that lead from it to itself."""
+    """One hot node passes the heat on, so every step leads from the single orbit to itself."""
 
     nodes: Size[Node] = 3
 
@@ -291,7 +291,7 @@ class Juggling(Model[Fire]):
 
 @frozen
 class Watched(Juggling):
-    """The same; somebody in particular is waited for."""
+    """The same model, with a property about one particular node."""
 
     @temporal
     def everybody_is_hot_at_times(self, node: Node) -> Formula[Fire]:

@@ -97,7 +97,7 @@ class Both(Model[Place]):
 
 @frozen
 class FairToA(Both):
-    """The same, where fairness of `a` is served by steps of `b`: nothing more is assumed by it."""
+    """Fairness of `a` is satisfied by steps of `b`, so it adds no assumption."""
 
     @action(fair="strong")
     def a(self, s: Place) -> Place | None:
@@ -143,7 +143,7 @@ def test_a_replayed_step_belongs_to_all_of_them_too() -> None:
 
 
 class Lamp(Sort):
-    """One of some lamps."""
+    """A member of a sort of lamps."""
 
 
 @frozen
@@ -210,7 +210,7 @@ class Pair:
 
 @frozen
 class LargeBoth(Model[Pair]):
-    """An action that generated code leaves to CPython makes the same steps as one that it runs."""
+    """An action that escapes to CPython takes the same steps as one that runs in generated code."""
 
     wide: int = 10**30
 

@@ -46,12 +46,12 @@ each_engine = pytest.mark.parametrize("engine", ENGINES)
 
 
 class Guest(Sort, label="g"):
-    """Somebody at a table."""
+    """A guest at a table."""
 
 
 @frozen
 class Round:
-    """Who holds the cup, who has drunk, and who sits next to whom."""
+    """The holder of the cup, the guests that have drunk, and the seating order."""
 
     cup: Guest
     drunk: frozenset[Guest]
@@ -128,7 +128,7 @@ def test_a_step_within_an_orbit_is_not_stuttering(engine: str) -> None:
 
 @frozen
 class Named(Cup):
-    """The same, and everybody is asked about."""
+    """The same model, with a property about each guest."""
 
     @temporal
     def drinks_in_the_end(self, g: Guest) -> Formula[Round]:
@@ -137,7 +137,7 @@ class Named(Cup):
 
 @frozen
 class Favoured(Cup):
-    """The same, and one is favoured."""
+    """The same model, with one favoured guest."""
 
     @fairness
     def each_keeps_passing(self) -> Formula[Round]:
@@ -148,7 +148,7 @@ class Favoured(Cup):
 
 
 class Mood(Enum):
-    """How somebody feels."""
+    """The mood of one guest."""
 
     CALM = 0
     EAGER = 1
@@ -156,14 +156,14 @@ class Mood(Enum):
 
 @frozen
 class Moods:
-    """How everybody feels."""
+    """The mood of each guest."""
 
     mood: Map[Guest, Mood]
 
 
 @frozen
 class PerGuest(Model[Moods]):
-    """Fairness of an action for each guest tells guests apart, though no formula does."""
+    """Fairness for each guest distinguishes the guests, even though no formula does."""
 
     guests: Size[Guest] = 2
 

@@ -30,14 +30,14 @@ Place = Annotated[int, Between(0, 6)]
 
 @frozen
 class At:
-    """Where somebody is, up to 2 of 6."""
+    """A position, which reaches only 2 of 6."""
 
     place: Place
 
 
 @frozen
 class Walk(Model[At]):
-    """Somebody goes on to place 2 and comes no further."""
+    """The walker advances to position 2 and stops."""
 
     @initial
     def home(self) -> At:
@@ -50,7 +50,7 @@ class Walk(Model[At]):
 
 @frozen
 class SomeTested(Walk):
-    """Tested for places 0 to 2."""
+    """Tested for positions 0 to 2."""
 
     @temporal
     def is_left(self, p: Annotated[int, Between(1, 3)]) -> Formula[At]:
@@ -59,7 +59,7 @@ class SomeTested(Walk):
 
 @frozen
 class ManyUntested(Walk):
-    """Tested for place 0 only."""
+    """Tested for position 0 only."""
 
     @temporal
     def is_left(self, p: Annotated[int, Between(0, 6)]) -> Formula[At]:
@@ -70,7 +70,7 @@ class ManyUntested(Walk):
 
 @frozen
 class NoneTested(Walk):
-    """Tested for no place."""
+    """Tested for no position."""
 
     @temporal
     def is_left(self, p: Annotated[int, Between(3, 6)]) -> Formula[At]:
@@ -90,7 +90,7 @@ class PartTested(Walk):
 
 @frozen
 class PartTestedOfSome(Walk):
-    """The second part is tested for place 2, the first for none."""
+    """The second conjunct is tested for position 2, and the first for none."""
 
     @temporal
     def arrives(self, p: Annotated[int, Between(2, 4)]) -> Formula[At]:
@@ -101,7 +101,7 @@ class PartTestedOfSome(Walk):
 
 @frozen
 class PremiseOfOne(Walk):
-    """The premise is true of fair behaviours for place 2 only."""
+    """Fair behaviours satisfy the premise only for position 2."""
 
     @temporal
     def stays(self, p: Annotated[int, Between(2, 3)]) -> Formula[At]:
@@ -128,7 +128,7 @@ class AllTested(Walk):
 
 @frozen
 class Lazy(AllTested):
-    """The same, and may stay where it is."""
+    """The same model, but the walker may stop early."""
 
     @action
     def goes_on(self, s: At) -> At | None:

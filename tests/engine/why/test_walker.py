@@ -31,7 +31,7 @@ class Role(Enum):
 
 @frozen
 class State:
-    """What the predicates look at."""
+    """The state that the predicates read."""
 
     role: Map[Node, Role]
     votes: frozenset[int]
@@ -107,7 +107,7 @@ class Model:
 
 
 class Derived(Model):
-    """A predicate that asks the one it overrides."""
+    """A predicate that calls the one it overrides."""
 
     def conjunction(self, s: State) -> bool:
         return super().conjunction(s)

@@ -1,4 +1,4 @@
-"""Code that stands in the way of lowering gets the verdict of plain asyncio, and a mistake stays an error."""
+"""Code that prevents lowering gets the verdict of plain asyncio, and a mistake stays an error."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What counts at the edges: states that begin twice, begin outside, lead to themselves or outside."""
+"""Edge cases of counting: duplicate or out-of-bounds initial states, self-loops, and steps out of bounds."""
 
 from typing import Annotated
 

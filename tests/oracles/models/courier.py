@@ -1,4 +1,4 @@
-"""A bag of parcels under way: letters may get lost and copied, boxes arrive exactly once."""
+"""A bag of parcels in transit. Letters may be lost or duplicated, and boxes arrive exactly once."""
 
 from enum import Enum
 from typing import Annotated

@@ -1,4 +1,4 @@
-"""A sliding puzzle: a set of pieces, each a set of places; moves are boards that a method computes."""
+"""A sliding puzzle. Each piece is a set of squares, and a method computes the boards after each move."""
 
 from typing import Annotated
 

@@ -25,7 +25,7 @@ class RM(Sort):
 
 
 class Acceptor(Sort):
-    """Remembers what a resource manager has said."""
+    """Records the vote of a resource manager."""
 
 
 class RMState(Enum):

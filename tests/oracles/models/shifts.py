@@ -20,11 +20,11 @@ from checker.lang import (
 
 
 class Job(Sort):
-    """Something to do."""
+    """A unit of work."""
 
 
 class Worker(Sort):
-    """Somebody who does it."""
+    """A worker that takes jobs."""
 
 
 @frozen

@@ -27,7 +27,7 @@ class ThreeStateRing(Model[State]):
         return State(x)
 
     def is_behind(self, s: State, i: int, j: int) -> bool:
-        """Whether the machine at i is one step behind the one at j."""
+        """True if the machine at i is one step behind the one at j."""
         return (s.x[i] + 1) % 3 == s.x[j]
 
     def bottom_may(self, s: State) -> bool:

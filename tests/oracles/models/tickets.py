@@ -21,7 +21,7 @@ from checker.lang import (
 
 
 class Customer(Sort):
-    """Stands in line."""
+    """A customer in the queue."""
 
 
 Number = Annotated[int, Between(0, "most + 1")]

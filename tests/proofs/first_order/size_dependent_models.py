@@ -1,4 +1,4 @@
-"""Models of which something is true at the size that they have, and false at another one."""
+"""Models with a property that holds at their default size, but fails at another."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Node(Sort):
 
 @frozen
 class Up:
-    """Who is up."""
+    """The nodes that are up."""
 
     up: frozenset[Node]
 
@@ -41,7 +41,7 @@ class Up:
 
 @frozen
 class BeginsBeyond(Model[Up]):
-    """Initial states are judged, also beyond the boundary."""
+    """Initial states are checked even if they lie beyond the boundary."""
 
     nodes: Size[Node] = 2
 
@@ -64,7 +64,7 @@ class BeginsBeyond(Model[Up]):
 
 @frozen
 class StepsBeyond(BeginsBeyond):
-    """So are states to which a step leads there."""
+    """Successor states beyond the boundary are checked too."""
 
     def begins(self) -> Up:
         return Up(frozenset())
@@ -75,7 +75,7 @@ class StepsBeyond(BeginsBeyond):
 
 @frozen
 class BoundaryRaises(BeginsBeyond):
-    """The boundary is asked of initial states too."""
+    """The boundary is evaluated on initial states too."""
 
     def fails(self, s: Up, n: Node) -> Up:
         return Up(frozenset())
@@ -90,7 +90,7 @@ class BoundaryRaises(BeginsBeyond):
 
 @frozen
 class EndRaises(Model[Up]):
-    """What raises is no end, and hides no deadlock."""
+    """A final-state predicate that raises does not hide a deadlock."""
 
     nodes: Size[Node] = 2
 
@@ -113,7 +113,7 @@ class EndRaises(Model[Up]):
 
 @frozen
 class Decided:
-    """Who has voted, and whether that was enough."""
+    """The nodes that have voted, and whether they formed a quorum."""
 
     votes: frozenset[Node]
     decided: bool
@@ -157,7 +157,7 @@ class Counted:
 
 @frozen
 class LeastTop(Model[Counted]):
-    """So does the least value of a bound."""
+    """The claim depends on the minimum value of a bound."""
 
     nodes: Size[Node] = 2
     top: Annotated[int, Between("nodes", 9)] = 3
@@ -234,7 +234,7 @@ class Numbers:
 
 @frozen
 class AnotherN(Model[Numbers]):
-    """One letter is a size there, and a number here."""
+    """The same name is a size in one class and a number in this one."""
 
     nodes: Size[Node] = 2
     n: Annotated[int, Between(1, 9)] = 2
@@ -291,7 +291,7 @@ class Message:
 
 @frozen
 class Last:
-    """Who is up, and the last message, of two classes with one name."""
+    """The nodes that are up, and the last message, whose two classes have the same name."""
 
     up: frozenset[Node]
     last: Message | other_messages.Message | None
@@ -340,7 +340,7 @@ class FieldAndParameter(Model[Up]):
 
 @frozen
 class Looked:
-    """What nodes have seen, and whether something was strange."""
+    """The values that nodes have seen, and whether any was unexpected."""
 
     up: frozenset[Node] = frozenset()
     seen: frozenset[Node] = frozenset()
@@ -394,7 +394,7 @@ class EmptyTuples(Looks):
 
 @frozen
 class NoneIsNobody(Looks):
-    """None is no member of a sort."""
+    """None is not a member of any sort."""
 
     nodes: Size[Node] = 1
 
@@ -406,7 +406,7 @@ class NoneIsNobody(Looks):
 
 @frozen
 class Held:
-    """Who is up, a map with numbers as keys, and whether something was strange."""
+    """The nodes that are up, a map with integer keys, and whether any value was unexpected."""
 
     up: frozenset[Node]
     held: Map[Annotated[int, Between(0, 3)], bool]
@@ -552,7 +552,7 @@ class CallInBound(Model[Picked]):
 
 @frozen
 class CallInCondition(Looks):
-    """Whether there is an action depends on a size inside a call."""
+    """The existence of an action depends on a size that is used inside a call."""
 
     nodes: Size[Node] = 1
 

@@ -49,7 +49,7 @@ def proved_claims(model: Any) -> set[str]:
 
 @frozen
 class Votes:
-    """Who has voted yes, and who no: nobody votes twice."""
+    """The yes votes and the no votes. No node votes twice."""
 
     yes: frozenset[Node]
     no: frozenset[Node]
@@ -194,7 +194,7 @@ class Mark:
 
 @frozen
 class Seen:
-    """What was seen, and whether two nodes have found out that they differ."""
+    """The observed values, and whether two nodes have found that they differ."""
 
     marks: frozenset[Mark]
     differ: bool
@@ -257,7 +257,7 @@ def test_two_maxima_are_not_assumed_to_be_equal() -> None:
 
 @frozen
 class Stepwise(Model[Seen]):
-    """The only step is one that raises: the highest of no numbers."""
+    """The only step raises, because it takes the maximum of an empty collection."""
 
     nodes: Size[Node] = 2
     most: Annotated[int, Between(1, 9)] = 2

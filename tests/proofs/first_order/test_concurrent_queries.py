@@ -36,7 +36,7 @@ class Named:
 
 @define
 class Script:
-    """The answers for texts and seeds; all others are "unknown", and Ctrl-C comes while `interrupted` is waited for."""
+    """Answers by query text and seed, with "unknown" as the default. Waiting for `interrupted` raises Ctrl-C."""
 
     answers: Mapping[tuple[str, int], Status]
     interrupted: str = ""

@@ -101,12 +101,12 @@ def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str) -> None:
 
 
 class Guest(Sort):
-    """Somebody at a party."""
+    """A guest at a party."""
 
 
 @frozen
 class Room:
-    """Who is inside."""
+    """The guests that are inside."""
 
     inside: frozenset[Guest]
 
@@ -133,7 +133,7 @@ class Party(Model[Room]):
 
 @frozen
 class FewGuests(Party):
-    """The same, said of the constant."""
+    """The same claim, stated about the constant."""
 
     @lemma
     def there_are_few(self, s: Room) -> bool:

@@ -38,7 +38,7 @@ def possible(circuit: Circuit, lits: list[Lit]) -> bool:
 
 
 class BothWays:
-    """One model, with what each way says of each conjunct and action: whether a step may violate it."""
+    """One model in both encodings. Each decides whether an action can violate a conjunct."""
 
     def __init__(self, model: Any, drop: frozenset[str] = frozenset()) -> None:
         self.declaration = declare(model)
@@ -54,7 +54,7 @@ class BothWays:
         self.assumed = [name for name in self.claims.pre_state if name not in drop]
 
     def places(self) -> list[Place]:
-        """Every conjunct with every action, and what is asked of a state alone."""
+        """Every pair of conjunct and action, plus the obligations about a single state."""
         names = [
             name for name in (*self.claims.predicates, WELL_DEFINED) if name not in self.claims.unsupported
         ]
@@ -64,7 +64,7 @@ class BothWays:
     # -- unrolled --
 
     def unrolled(self) -> dict[Place, bool]:
-        """Whether each can be violated, by the prover for one size."""
+        """Decide with the prover for one size whether each obligation can be violated."""
         theory = Theory(self.program)
         names = [*self.claims.predicates, WELL_DEFINED]
         outcomes = dict.fromkeys(self.places(), False)
@@ -83,7 +83,7 @@ class BothWays:
     # -- grounded --
 
     def written_out(self) -> dict[Place, bool]:
-        """Whether each can be violated, by the formulas for any size at this one; Outside where there is no formula."""
+        """Decide the same with the any-size formulas at this size. The result is Outside if there is no formula."""
         outcomes = {}
         for name, action in self.places():
             outcomes[name, action] = any(self._written_out(claim) for claim in self._claims(name, action))

@@ -23,7 +23,7 @@ STUCK = "stuck"
 
 @frozen
 class OracleComparison:
-    """One program twice."""
+    """One program, both interpreted and symbolically encoded."""
 
     program: Program
     system: InterpretedSystem
@@ -67,7 +67,7 @@ class OracleComparison:
         return not is_excluded_fault(self.system, faults, state, (index, (), successor))
 
     def answer(self, name: str, *states: Any) -> bool | str:
-        """What a predicate says."""
+        """The value of a predicate."""
         try:
             return bool(self.system._known[name](*states))
         except Stuck:
@@ -110,7 +110,7 @@ class OracleComparison:
         return actual
 
     def _picture(self, sim: Simulation, step: SymbolicStep, index: int) -> tuple[bool, ...]:
-        """What decides about an outcome under one assignment, so that each is decoded once."""
+        """The values that determine an outcome under one assignment, so that each is decoded only once."""
         at = sim.at(index)
         lits = {abs(lit) for lit in lits_of(step.outcome)} | {abs(lit) for lit in lits_of(step.successor)}
         return tuple(at[lit] for lit in sorted(lits))

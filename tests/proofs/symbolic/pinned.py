@@ -29,7 +29,7 @@ Known = dict[int, bool]
 
 
 class Pins:
-    """The variables that make values known ones; those that do not matter are chosen by chance."""
+    """An assignment that gives symbolic values known values. Irrelevant variables are chosen at random."""
 
     def __init__(self, circuit: Circuit, random: Random) -> None:
         self.circuit = circuit
@@ -37,7 +37,7 @@ class Pins:
         self.known: Known = {}
 
     def set(self, lit: Lit, value: bool) -> None:
-        """Give a literal a value: of a gate only that all its inputs hold."""
+        """Assign a literal. A gate can only be assigned by making all its inputs true."""
         gate = self.circuit.gates.get(abs(lit))
         if abs(lit) == TRUE:
             assert value == (lit == TRUE)
@@ -103,7 +103,7 @@ class Pins:
                 self.free(held)
 
     def _collection(self, type_: Any, value: SetOf | BagOf, target: Any) -> None:
-        """Sets and bags: what is known by its condition, the rest in symbolic members in any order."""
+        """Pin a set or bag: concrete members by their conditions, and the rest as symbolic members in any order."""
         items = list(target if isinstance(value, SetOf) else target.support())
         self.random.shuffle(items)
         if isinstance(value, SetOf):
@@ -255,7 +255,7 @@ class Ways:
     def of(self, pins: Sequence[Known], target: Sequence[Lit]) -> list[tuple[int, Known]]:
         """Which of some states, with the variables of the state and of the choices.
 
-        A way is dropped early if no `wanted` literal can hold, as most combinations of nested choices are invalid.
+        A way is dropped early if no `target` literal can hold, as most combinations of nested choices are invalid.
         """
         candidates = list(enumerate(pins))
         unset = set(self._gates)
@@ -273,7 +273,7 @@ class Ways:
         return candidates
 
     def _decided(self, found: list[tuple[int, Known]], variable: int) -> list[tuple[int, Known]]:
-        """Both ways to decide, where that makes a difference."""
+        """Try both values of a variable, where that makes a difference."""
         gates = self._gates[variable]
         others: list[Lit] = []
         if len(gates) == 1 and gates[0].kind == "and" and " has #" in self.circuit.names[variable]:

@@ -311,7 +311,7 @@ def test_a_total_is_wide_enough_when_a_term_is_absent(
 
 
 def test_an_empty_total_is_0() -> None:
-    """So is a total whose terms are never present."""
+    """This includes a total whose terms are never present."""
     c = Circuit()
     assert integers.total(c, []) == integers.constant(0)
     assert integers.total(c, [(FALSE, fresh_bits(c, 3, "a"))]) == integers.constant(0)

@@ -132,7 +132,7 @@ def operators(node: Expr) -> set[str]:
 
 
 class Opened:
-    """A case with its literals replaced by names, and leaves by what is stuck or absent at times."""
+    """A case with names instead of literals, and with leaves that may be stuck or absent."""
 
     def __init__(self, node: Expr, *, partial: bool = False, sparse: bool = False) -> None:
         self.names: dict[str, FiniteType] = {}

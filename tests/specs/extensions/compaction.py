@@ -77,7 +77,7 @@ class CompactingServer(RaftServer[S, InstallSnapshot | M, Compaction | T], Gener
         return extend(super().boot(me), Compacted, covered=0)
 
     def start(self, me: Node, server: S) -> Next[S, InstallSnapshot | M, Compaction | T]:
-        """What is in the snapshot is committed."""
+        """The entries in the snapshot are committed."""
         after, effects = super().start(me, evolve(server, commit_index=server.covered))
         return after, (*effects, SetTimer(Compaction.DUE))
 
@@ -89,7 +89,7 @@ class CompactingServer(RaftServer[S, InstallSnapshot | M, Compaction | T], Gener
         return super().timeout(me, server, timer)
 
     def snapshot_end(self, server: S) -> int:
-        """The last index that a snapshot may cover: what is committed."""
+        """The last index that a snapshot may cover, which is the commit index."""
         return server.commit_index if self.snapshots else 0
 
     def handle(
@@ -127,7 +127,7 @@ class RaftCompacts(
     Raft,
     Cluster[Node, Compacted, Message | InstallSnapshot, Timer | Compaction, Command, Never, History],
 ):
-    """Servers that compact their logs, with all promises of `raft`."""
+    """Servers that compact their logs, with all properties of `raft`."""
 
     crashes: Annotated[int, Between(0, 9)] = 0
     max_log: Annotated[int, Between(1, 99)] = 1

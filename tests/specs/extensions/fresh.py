@@ -46,7 +46,7 @@ class RaftFresh(
     RaftReads,
     Cluster[Node, FreshAndCompacted, Messages, Timer | Compaction, Command | Read, ReadIndex, ReadHistory],
 ):
-    """All promises of `raft`, and that reads are fresh."""
+    """All properties of `raft`, plus freshness of reads."""
 
     nodes: Size[Node] = 2
     max_log: Annotated[int, Between(1, 99)] = 1

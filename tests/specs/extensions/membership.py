@@ -1,4 +1,4 @@
-"""Servers that come and go, and compact their logs: two layers, neither of which knows the other."""
+"""Membership changes and log compaction, as two layers that are independent of each other."""
 
 from typing import Annotated, Never
 
@@ -28,7 +28,7 @@ class RaftWithSnapshots(
     RaftSnapshots,
     Cluster[Node, Compacted, Message, Timer | Compaction, Change, Never, Changes],
 ):
-    """All promises of `raft`, of membership and of snapshots."""
+    """All properties of `raft`, of membership and of snapshots."""
 
     requests: Annotated[int, Between(0, 9)] = 2
 

@@ -1,4 +1,4 @@
-"""A leader that knows who confirms it, as a second extension of Raft, and both extensions on one server."""
+"""A second extension of Raft, whose leader tracks confirmations, and a server that combines both extensions."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class Confirm:
 
 @frozen
 class Reader(Server):
-    """A server that knows who has confirmed that it leads."""
+    """A server that tracks which followers have confirmed its leadership."""
 
     confirmed: Volatile[frozenset[Node]]
 
@@ -72,7 +72,7 @@ class ReadingServer(RaftServer[S, Confirm | M, T], Generic[S, M, T]):
     def on_append_entries(
         self, me: Node, server: S, sender: Node, m: AppendEntries
     ) -> Next[S, Confirm | M, T]:
-        """Whoever follows says so."""
+        """A follower confirms the leader."""
         after, effects = super().on_append_entries(me, server, sender, m)
         return after, (*effects, Send(sender, Confirm(after.current_term)))
 
@@ -107,7 +107,7 @@ State = World[Node, Both, AllMessages, Timer | Compaction, Never, History]
 class RaftWithBoth(
     BothServer, Raft, Cluster[Node, Both, AllMessages, Timer | Compaction, Command, Never, History]
 ):
-    """All promises of `raft` for servers that have two extensions."""
+    """All properties of `raft`, for servers with two extensions."""
 
     nodes: Size[Node] = 2
     crashes: Annotated[int, Between(0, 9)] = 0

@@ -58,7 +58,7 @@ class State:
 
 @frozen
 class Lamps(Model[State]):
-    """Lamps that go on, each by itself."""
+    """Lamps that switch on independently."""
 
     storms: Annotated[bool, Relaxed(True, "a storm puts a lamp out")] = False
     wind: Annotated[bool, Relaxed(True, "the storm comes from the right", along="storms")] = False
@@ -212,7 +212,7 @@ class Wake(Enum):
 
 @frozen
 class Notes:
-    """What it was told, on disk and in memory."""
+    """The values that a node has received, on disk and in memory."""
 
     kept: Durable[Annotated[int, Between(0, 2)]]
     other: Durable[bool]
@@ -244,7 +244,7 @@ class Keeper(NodeProtocol[Node, Notes, None, Wake, None, None]):
 
 @frozen
 class Keepers(Keeper, Cluster[Node, Notes, None, Wake, None, None]):
-    """One that keeps what it counts."""
+    """A cluster whose nodes store their counts."""
 
     crashes: int = 0
     requests: int = 0

@@ -23,7 +23,7 @@ Mark = Annotated[int, Between(0, 2)]
 
 
 class Node(Sort):
-    """A voter, who may also be elected."""
+    """A voter that may also be a candidate."""
 
 
 class Timer(Enum):
@@ -34,14 +34,14 @@ class Timer(Enum):
 
 @frozen
 class Ask:
-    """Asks for a vote in a term."""
+    """Requests a vote in a term."""
 
     term: Mark
 
 
 @frozen
 class Vote:
-    """Gives it."""
+    """Grants a vote."""
 
     term: Mark
 
@@ -101,7 +101,7 @@ class Ballots(Cluster[Node, Voter, Ask | Vote, Timer, Never]):
 
 @frozen
 class NextTerm(Ballots):
-    """`mark` is the next term in which a node may vote: what an old node has written means something else here."""
+    """`mark` is the next term in which a node may vote, so an old node's stored value has a new meaning."""
 
     def boot(self, me: Node) -> Voter:
         return Voter(mark=1, votes=frozenset())
@@ -115,7 +115,7 @@ class NextTerm(Ballots):
 
 @frozen
 class Reluctant(Ballots):
-    """A safe change: whoever has a vote already does not stand for election."""
+    """A safe change: a node that already has a vote does not stand for election."""
 
     def timeout(self, me: Node, voter: Voter, timer: Timer) -> Next:
         if len(voter.votes) > 0 or voter.mark > 0:

@@ -98,7 +98,7 @@ WAYS: dict[str, dict[str, str]] = {
 
 
 def lock(variant: str, value: int, *edits: tuple[str, str]) -> dict[str, str]:
-    """The files of a lock whose property allows so many holders."""
+    """The files of a lock whose property allows the given number of holders."""
     spec = apply_edits(LOCK, *WAYS[variant].items(), *edits).replace("VALUE", str(value))
     return {"spec.py": spec, "limits.py": f"MOST = {value}", "most.json": str(value)}
 

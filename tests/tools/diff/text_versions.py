@@ -20,7 +20,7 @@ from checker.lang import *
 
 
 def apply_edits(text: str, *edits: tuple[str, str]) -> str:
-    """A text with replacements, each of which must apply."""
+    """Apply replacements to a text. Each of them must match."""
     for before, after in edits:
         assert before in text, before
         text = text.replace(before, after)

@@ -19,12 +19,12 @@ from checker.lang import (
 
 
 class Worker(Sort):
-    """Somebody who may enter."""
+    """A worker that may enter the room."""
 
 
 @frozen
 class Room:
-    """Who is in."""
+    """The workers in the room."""
 
     inside: frozenset[Worker]
     entered: Annotated[int, Between(0, 3)]
@@ -41,7 +41,7 @@ class Turns(Model[Room]):
         return Room(inside=frozenset(), entered=0)
 
     def is_free(self, room: Room) -> bool:
-        """The steps and the property ask this."""
+        """Both the actions and the property call this."""
         return len(room.inside) == 0
 
     def outside(self, room: Room) -> frozenset[Worker]:
@@ -78,7 +78,7 @@ class Turns(Model[Room]):
 
 @frozen
 class PoliteTurns(Turns):
-    """An override that asks what it hides."""
+    """An override that calls the method it hides."""
 
     def is_free(self, room: Room) -> bool:
         return room.entered > 3 or super().is_free(room)
@@ -86,7 +86,7 @@ class PoliteTurns(Turns):
 
 @frozen
 class CarefulTurns(Turns):
-    """What is asked twice, and what never happens."""
+    """Has a redundant condition, and a case that never happens."""
 
     @action
     def enter(self, room: Room, who: Worker) -> Room | None:

@@ -118,7 +118,7 @@ def matches(logged: Any, whole: Any) -> bool:
 
 
 class Plodder:
-    """Follows every behaviour of a model, and asks each whether it explains the logs."""
+    """Enumerates every behaviour of a model, and checks whether it explains the logs."""
 
     def __init__(self, model: Model[Any], skip: int) -> None:
         self.declaration = declare(model)
@@ -127,11 +127,11 @@ class Plodder:
         self.steps = cache(self._steps)
 
     def explains(self, logs: Sequence[Sequence[Written]]) -> bool:
-        """Whether some behaviour explains the logs."""
+        """True if some behaviour explains the logs."""
         return any(self._from(state, [*logs], 0) for state in self.system.initial())
 
     def _steps(self, state: Any) -> list[tuple[Written, Any]]:
-        """The steps out of a state, each as a line that leaves nothing out, with the next state."""
+        """The steps from a state, each as a complete log line with the next state."""
         steps = []
         for index, arguments, after in self.system.successors(state):
             action = self.declaration.actions[index]
@@ -161,6 +161,6 @@ class Plodder:
         )
 
     def _still(self, line: Written, state: Any) -> bool:
-        """Whether a line may have been written without a step."""
+        """True if a line may have been logged without a step."""
         step = "action" in line or line.get("arguments")
         return not step and matches(line.get("state", {}), self._written(state))

@@ -97,7 +97,7 @@ def test_the_result_says_whether_every_explanation_violates_a_property(
 
 @frozen
 class Slow(Pump):
-    """Promises something of steps."""
+    """Has a step property."""
 
     @always
     def is_not_hasty(self, before: State, after: State) -> bool:
@@ -116,7 +116,7 @@ def test_step_properties_are_checked_on_a_log(tmp_path: Path, by: int, verdict: 
 
 
 class Impatient(Meter):
-    """Looks at the clock all the time."""
+    """Checks the clock at every step."""
 
     CHECK_EVERY_S = 0.0
 

@@ -15,7 +15,7 @@ from checker.tools.validate.shiviz import EXPRESSION, in_causal_order, shiviz
 
 
 class Node(Sort, label="n"):
-    """Whoever writes a journal."""
+    """A node that writes a journal."""
 
 
 class Timer(Enum):

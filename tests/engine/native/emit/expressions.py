@@ -53,7 +53,7 @@ class Point:
 
 @frozen
 class Shape:
-    """A record that holds others."""
+    """A record with nested records."""
 
     at: Point
     corners: tuple[Point, ...]

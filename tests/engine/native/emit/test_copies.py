@@ -16,12 +16,12 @@ Count = Annotated[int, Between(0, 3)]
 
 
 class Node(Sort, label="n"):
-    """Who writes."""
+    """A writer."""
 
 
 @frozen
 class Note:
-    """From somebody, with a number."""
+    """A numbered note from a node."""
 
     sender: Node
     number: Count
@@ -29,7 +29,7 @@ class Note:
 
 @frozen
 class Desk:
-    """What lies there, and what was written last."""
+    """The notes on the desk, and the most recent one."""
 
     notes: Annotated[Bag[Note], Capacity(6)]
     last: Count
@@ -37,7 +37,7 @@ class Desk:
 
 @frozen
 class Writing(Model[Desk]):
-    """Notes are added one by one, in loops that read what was there before, or what is there by now."""
+    """Notes are added one at a time, in loops that read either the old or the updated collection."""
 
     nodes: Size[Node] = 2
 
@@ -49,7 +49,7 @@ class Writing(Model[Desk]):
         return evolve(s, notes=s.notes.add(note))
 
     def stepped(self, s: Desk, node: Node) -> Desk:
-        """Has no value once something was written."""
+        """Raises once a note has been written."""
         return evolve(s, last=3 // (1 - s.last))
 
     @action

@@ -43,7 +43,7 @@ class Colour(Enum):
 
 
 class Lone(Enum):
-    """One of one."""
+    """A sort with a single member."""
 
     ONLY = "only"
 

@@ -24,7 +24,7 @@ ALL = 2**64 - 1
 
 
 class Transition(NamedTuple):
-    """One transition of a state: `bound` is 0 within all bounds, -1 where the action escaped."""
+    """One transition from a state. `bound` is 0 within all bounds, and -1 if the action escaped."""
 
     action: int
     bound: int

@@ -45,7 +45,7 @@ def counts(result: Result) -> tuple[int, int, int, int | None]:
 
 
 class Member(Sort, label="m"):
-    """Somebody who may chair."""
+    """A member that may chair the meeting."""
 
 
 class Room(Sort, label="r"):
@@ -54,7 +54,7 @@ class Room(Sort, label="r"):
 
 @frozen
 class Meeting:
-    """Who is there, and where, if somewhere."""
+    """The members present, and the room if one is chosen."""
 
     there: frozenset[Member]
     room: Room | None
@@ -62,7 +62,7 @@ class Meeting:
 
 @frozen
 class Rota(Model[Meeting]):
-    """Members come in any order; only those who may chair choose the room."""
+    """Members arrive in any order. Only those that may chair choose the room."""
 
     members: Size[Member] = 3
     rooms: Size[Room] = 2

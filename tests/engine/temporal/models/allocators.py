@@ -28,16 +28,16 @@ from checker.lang import (
 
 
 class Client(Sort, label="c"):
-    """Who asks."""
+    """A client that requests resources."""
 
 
 class Resource(Sort, label="r"):
-    """What is asked for."""
+    """A resource that clients request."""
 
 
 @frozen
 class Held:
-    """What each client still asks for, and what it holds."""
+    """The outstanding requests and the held resources of each client."""
 
     asks: Map[Client, frozenset[Resource]]
     holds: Map[Client, frozenset[Resource]]
@@ -45,7 +45,7 @@ class Held:
 
 @frozen
 class SimpleAllocator(Model[Held]):
-    """Hands out whatever is free and asked for, in any order."""
+    """Allocates any free resource that is requested, in any order."""
 
     clients: Size[Client] = 2
     resources: Size[Resource] = 2
@@ -122,7 +122,7 @@ class SimpleAllocator(Model[Held]):
 
 @frozen
 class Planned:
-    """As before; who has asked lately, and in which order the others are served."""
+    """Adds the new requesters, and the order in which the others are served."""
 
     asks: Map[Client, frozenset[Resource]]
     holds: Map[Client, frozenset[Resource]]
@@ -132,7 +132,7 @@ class Planned:
 
 @frozen
 class SchedulingAllocator(Model[Planned]):
-    """Hands out what nobody earlier in the schedule asks for; weak fairness is then enough."""
+    """Allocates a resource only if no earlier client in the schedule wants it, so weak fairness suffices."""
 
     clients: Size[Client] = 2
     resources: Size[Resource] = 2

@@ -82,7 +82,7 @@ class Handshake(Model[Bits]):
 
 @frozen
 class Wire:
-    """The bits of sender and receiver, and what is on the two channels."""
+    """The sender's and the receiver's bits, and the contents of the two channels."""
 
     sender: bool
     receiver: bool
@@ -146,12 +146,12 @@ class AlternatingBit(Model[Wire]):
 
 
 class Worker(Sort, label="w"):
-    """Who meets at the barrier."""
+    """A process that waits at the barrier."""
 
 
 @frozen
 class Meeting:
-    """Who has come, and the parity of the round."""
+    """The workers that have arrived, and the parity of the round."""
 
     come: frozenset[Worker]
     odd: bool
@@ -159,7 +159,7 @@ class Meeting:
 
 @frozen
 class Barrier(Model[Meeting]):
-    """All come, then all go on; who comes first is open."""
+    """All workers arrive, in any order, and then all continue."""
 
     workers: Size[Worker] = 3
 

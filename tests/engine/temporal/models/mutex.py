@@ -37,7 +37,7 @@ class At(Enum):
 
 @frozen
 class Two:
-    """Two processes, told apart by a bool."""
+    """Two processes, identified by a bool."""
 
     at: Map[bool, At]
     flag: Map[bool, bool]
@@ -46,7 +46,7 @@ class Two:
 
 @frozen
 class Peterson(Model[Two]):
-    """Peterson 1981.  Nobody has to try; who tries goes on."""
+    """Peterson 1981. No process has to try, but one that tries keeps taking steps."""
 
     @initial
     def begin(self) -> Two:
@@ -104,11 +104,11 @@ class Peterson(Model[Two]):
 
 
 class Process(Sort, label="p"):
-    """Who wants the lock."""
+    """A process that competes for the lock."""
 
 
 class Want(Enum):
-    """What a process is about."""
+    """The phase of a process."""
 
     NOTHING = 0
     LOCK = 1
@@ -117,14 +117,14 @@ class Want(Enum):
 
 @frozen
 class Lock:
-    """What each process is about; the lock is free where nobody holds it."""
+    """The phase of each process. The lock is free if no process holds it."""
 
     want: Map[Process, Want]
 
 
 @frozen
 class TestAndSet(Model[Lock]):
-    """A lock that whoever is quickest gets."""
+    """A lock that goes to the fastest process."""
 
     __test__ = False
 
@@ -197,7 +197,7 @@ class Table:
 
 @frozen
 class Dijkstra(Model[Table]):
-    """Dijkstra's solution of 1965: somebody gets in, but nobody in particular."""
+    """Dijkstra's solution of 1965: some process enters, but a given one may starve."""
 
     processes: Size[Process] = 2
 

@@ -32,7 +32,7 @@ Place = Annotated[int, Between(0, "size - 1")]
 
 @frozen
 class Probe:
-    """Who is active and black, where the token is, and whether it is black."""
+    """The active nodes, the black nodes, and the position and colour of the token."""
 
     active: frozenset[Place]
     black: frozenset[Place]
@@ -108,7 +108,7 @@ class Ewd840(Model[Probe]):
 
 @frozen
 class Votes:
-    """What is on its way to each node, who has begun, and who was elected."""
+    """The messages in flight to each node, the nodes that have started, and the winner."""
 
     inbox: Map[Place, frozenset[Place]]
     begun: frozenset[Place]
@@ -117,7 +117,7 @@ class Votes:
 
 @frozen
 class ChangRoberts(Model[Votes]):
-    """Chang and Roberts 1979: numbers go round, only the largest comes back."""
+    """Chang and Roberts 1979: ids travel around the ring, and only the largest returns."""
 
     size: Annotated[int, Between(2, 4)] = 3
 
@@ -168,7 +168,7 @@ class ChangRoberts(Model[Votes]):
 
 @frozen
 class Dinner:
-    """Who is hungry, and which philosopher holds each fork; fork i is to the left of philosopher i."""
+    """The hungry philosophers, and the holder of each fork. Fork i is to the left of philosopher i."""
 
     hungry: frozenset[Place]
     holder: Map[Place, Place | None]

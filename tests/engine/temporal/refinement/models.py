@@ -31,7 +31,7 @@ Count = Annotated[int, Between(0, "most")]
 
 @frozen
 class Hall:
-    """How many guests there are, who sits where, and what was ordered."""
+    """The number of guests, their seats, and their orders."""
 
     guests: Count
     taken: frozenset[Seat]
@@ -78,7 +78,7 @@ class Party(Model[Hall]):
 
 @frozen
 class Booked:
-    """Who sits where, by seat; what was ordered is a count for each."""
+    """The guest on each seat, and a count for each order."""
 
     sits: Map[Seat, bool]
     orders: Map[Seat, Count]
@@ -149,7 +149,7 @@ class Table(Model[Booked]):
 
 @frozen
 class TableServesStrangers(Table):
-    """Broken: somebody orders who does not sit there."""
+    """Broken: a guest who is not seated can order."""
 
     def may_order(self, s: Booked, seat: Seat) -> bool:
         return True
@@ -157,7 +157,7 @@ class TableServesStrangers(Table):
 
 @frozen
 class TableBeginsLate(Table):
-    """Broken: somebody may be there from the start."""
+    """Broken: a guest may be present in the initial state."""
 
     @initial
     def somebody(self, seat: Seat) -> Booked:

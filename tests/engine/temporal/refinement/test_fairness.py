@@ -25,7 +25,7 @@ from specs.transactions.two_phase_commit import State, TwoPhaseCommit
 
 @frozen
 class Lamp:
-    """A lamp, and whether somebody is there."""
+    """A lamp, and whether a visitor is present."""
 
     lit: bool
     there: bool
@@ -33,7 +33,7 @@ class Lamp:
 
 @frozen
 class FairLamp(Model[Lamp]):
-    """Whenever somebody is there for long, the lamp is lit; it may go out again."""
+    """If a visitor stays long enough, the lamp is lit. It may go out again."""
 
     @initial
     def dark(self) -> Lamp:
@@ -75,7 +75,7 @@ class Switch(Model[Lamp]):
 
 @frozen
 class SwitchWeak(Switch):
-    """Weakly fair, which is not enough for somebody who comes and goes."""
+    """Weakly fair, which is not enough if the visitor keeps leaving and returning."""
 
     @fairness
     def pressed(self) -> Formula[Lamp]:
@@ -84,7 +84,7 @@ class SwitchWeak(Switch):
 
 @frozen
 class SwitchStrong(Switch):
-    """Strongly fair, as is asked for."""
+    """Strongly fair, as the abstract model requires."""
 
     @fairness
     def pressed(self) -> Formula[Lamp]:
@@ -93,7 +93,7 @@ class SwitchStrong(Switch):
 
 @frozen
 class Unfair(TwoPhaseCommit):
-    """The transaction manager may wait for ever."""
+    """The transaction manager may wait forever."""
 
     @fairness
     def fair_tm_and_rms(self) -> Formula[State]:

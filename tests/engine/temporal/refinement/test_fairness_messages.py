@@ -25,12 +25,12 @@ each_engine = pytest.mark.parametrize("engine", ENGINES)
 
 
 class Client(Sort, label="c"):
-    """Somebody who wants a lock."""
+    """A client of the lock."""
 
 
 @frozen
 class Lock:
-    """Who wants it and who has it."""
+    """The clients that want the lock, and its holder."""
 
     wants: frozenset[Client]
     has: frozenset[Client]
@@ -38,7 +38,7 @@ class Lock:
 
 @frozen
 class FairLock(Model[Lock]):
-    """Whoever wants it again and again has it again and again."""
+    """A client that wants the lock infinitely often gets it infinitely often."""
 
     clients: Size[Client] = 2
 
@@ -61,7 +61,7 @@ class FairLock(Model[Lock]):
 
 @frozen
 class WeakLock(Model[Lock]):
-    """The same, weakly fair: one client may take it again and again while the other waits."""
+    """The weakly fair version: one client may take the lock repeatedly while the other waits."""
 
     clients: Size[Client] = 2
 
@@ -88,7 +88,7 @@ class WeakLock(Model[Lock]):
 
 @frozen
 class NoLock(WeakLock):
-    """Nobody ever takes it, though there is fairness of each grant to keep."""
+    """No client ever takes the lock, although the abstract model is fair to each grant."""
 
     @action(fair="weak", per="c")
     def asks(self, s: Lock, c: Client) -> Lock | None:
@@ -97,7 +97,7 @@ class NoLock(WeakLock):
 
 @frozen
 class LampUnlit(Switch):
-    """Nobody is ever there."""
+    """No visitor is ever present."""
 
     @action
     def move(self, s: Lamp) -> Lamp | None:
@@ -106,7 +106,7 @@ class LampUnlit(Switch):
 
 @frozen
 class SwitchThere(Switch):
-    """Somebody comes and stays, and nothing need be done."""
+    """A visitor arrives and stays, and no action is fair."""
 
     @action(fair="weak")
     def move(self, s: Lamp) -> Lamp | None:
@@ -187,7 +187,7 @@ def test_the_note_on_symmetry_names_the_refinement_and_the_assumption(engine: st
 
 @frozen
 class WeakAsAWhole(WeakLock):
-    """Fair to actions as a whole: of its own it names no client."""
+    """Fair to each action as a whole, so its own fairness names no client."""
 
     @action(fair="weak")
     def asks(self, s: Lock, c: Client) -> Lock | None:

@@ -92,7 +92,7 @@ class Battery(Model[Power]):
 
 @frozen
 class FairBattery(Battery):
-    """The same, charged and lit as long as it can be."""
+    """A battery with fairness for both charging and lighting."""
 
     @fairness
     def works(self) -> Formula[Power]:
@@ -101,7 +101,7 @@ class FairBattery(Battery):
 
 @frozen
 class HalfFairBattery(Battery):
-    """The same, lit if it is charged, which nobody need do."""
+    """A battery with fairness for lighting, but not for charging."""
 
     @fairness
     def works(self) -> Formula[Power]:
@@ -115,7 +115,7 @@ class Lamps:
 
 @frozen
 class Row(Model[Lamps]):
-    """Lamps each of which is lit in the end."""
+    """A row of lamps, each of which is eventually lit."""
 
     lamps: Size[Lamp] = 2
 
@@ -143,7 +143,7 @@ class OneOfARow(Row):
 
 @frozen
 class DarkRow(OneOfARow):
-    """Fair to nothing."""
+    """No action is fair."""
 
     @action
     def lights(self, s: Lamps, lamp: Lamp) -> Lamps | None:
@@ -239,7 +239,7 @@ def test_a_refinement_without_fairness_is_proved_as_a_whole() -> None:
 
 @frozen
 class IdleWithoutLemmas(TwoPhaseCommit):
-    """Nobody need do anything, which breaks the fairness of the abstract model and no step of it."""
+    """No action is fair, which violates the abstract model's fairness but none of its steps."""
 
     sent_outcome_matches_decision = None  # type: ignore[assignment]
 

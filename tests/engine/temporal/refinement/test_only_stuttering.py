@@ -21,7 +21,7 @@ class Count:
 
 @frozen
 class Counts(Model[Count]):
-    """It is counted up to 2."""
+    """Counts up to 2."""
 
     @initial
     def zero(self) -> Count:
@@ -34,7 +34,7 @@ class Counts(Model[Count]):
 
 @frozen
 class CountsToo(Counts):
-    """The same, mapped well, and mapped to the beginning for ever."""
+    """The same counter with two mappings: a correct one, and one that always gives the initial state."""
 
     @refines(Counts)
     def as_counts(self, s: Count) -> Count:
