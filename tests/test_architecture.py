@@ -197,7 +197,7 @@ def test_one_module_owns_the_trace_and_profile_hooks() -> None:
     assert users == ["checker.lang.tracing"]
 
 
-def test_a_search_knows_no_backend_and_no_report() -> None:
+def test_the_search_imports_no_backend_and_no_report() -> None:
     """A search depends neither on the backend that built its system nor on how its results are reported."""
     unknown = ("checker.engine.reference", "checker.report", "checker.result.result", "checker.checking")
     for name, path in MODULES.items():
@@ -205,7 +205,7 @@ def test_a_search_knows_no_backend_and_no_report() -> None:
             assert [i for i in imports(path, for_types=True) if any(within(i, u) for u in unknown)] == []
 
 
-def test_reports_do_not_know_how_a_result_was_found() -> None:
+def test_reports_do_not_depend_on_how_a_result_was_found() -> None:
     """A report is a function of the result: no search, no backend, no meter."""
     unknown = ("checker.engine.search.search", "checker.engine.search.simulate", "checker.engine.search.budget",
                "checker.engine.reference", "checker.engine.why", "checker.api", "checker.checking")  # fmt: skip
@@ -215,7 +215,7 @@ def test_reports_do_not_know_how_a_result_was_found() -> None:
 
 
 @pytest.mark.parametrize("package", ["specs", "checker.lang.cluster", "checker.lang.protocol"])
-def test_a_spec_knows_no_clock_no_chance_no_socket_and_no_file(package: str) -> None:
+def test_specs_import_no_clock_randomness_sockets_or_files(package: str) -> None:
     """Neither imports nor built-in functions reach the world outside the model."""
     wrong = []
     for name, path in MODULES.items():
@@ -297,7 +297,7 @@ def test_the_command_line_answers_before_it_loads_the_engines() -> None:
     assert [name for name in lazy if name in loaded] == []
 
 
-def test_the_table_forgets_nothing() -> None:
+def test_the_dependency_table_lists_every_package() -> None:
     """A new package of `checker` needs a row, so that its dependencies are a decision."""
     packages = {".".join(name.split(".")[:2]) for name in MODULES if within(name, "checker")}
     decided = {package for package in ALLOWED if within(package, "checker") and package.count(".") == 1}

@@ -61,7 +61,7 @@ def test_only_a_proof_for_any_size_counts() -> None:
     ("output", "exit_code", "accepted"),
     [("ok.\nall ok!\n", 0, True), ("all ok!\n", 1, False), ("ok.\nunknown.\n", 0, False), ("", 0, False)],
 )
-def test_a_peer_must_say_that_all_is_proved(output: str, exit_code: int, accepted: bool) -> None:
+def test_a_peer_must_report_that_everything_is_proved(output: str, exit_code: int, accepted: bool) -> None:
     assert Mypyvy().accepts(Process(output, "", exit_code, 1.0, 1, 1.0)) == accepted
 
 
@@ -81,7 +81,7 @@ def test_a_ratio_is_the_median_of_the_ratios_of_the_rounds(tmp_path: Path) -> No
     [(Ivy(), "IVY_CHECK", "which is no program"), (Mypyvy(), "MYPYVY", "set MYPYVY to a checkout")],
     ids=["Ivy", "mypyvy"],
 )
-def test_a_variable_that_names_nothing_is_a_reason(
+def test_an_invalid_environment_variable_makes_a_prover_unavailable(
     peer: Peer, variable: str, words: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setenv(variable, str(tmp_path / "nothing"))
@@ -90,7 +90,9 @@ def test_a_variable_that_names_nothing_is_a_reason(
 
 
 @pytest.mark.usefixtures("without_peers")
-def test_a_checkout_that_does_not_run_is_a_reason(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_a_broken_checkout_makes_a_prover_unavailable(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     (tmp_path / "src").mkdir()
     (tmp_path / "src" / "mypyvy.py").write_text("import what_is_missing\n")
     monkeypatch.setenv("MYPYVY", str(tmp_path))
@@ -99,7 +101,7 @@ def test_a_checkout_that_does_not_run_is_a_reason(monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.usefixtures("without_peers")
-def test_the_section_has_our_rows_and_lists_who_is_missing(tmp_path: Path) -> None:
+def test_the_section_has_rows_for_quorate_and_lists_missing_provers(tmp_path: Path) -> None:
     """With the reason and the remedy."""
     _, _, everything, safety, _, ivy, _, mypyvy = section(tmp_path, runs=1, quick=True)
     assert re.fullmatch(

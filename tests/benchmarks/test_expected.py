@@ -26,12 +26,12 @@ TLC_WITH_SYMMETRY = {
 
 
 @pytest.mark.parametrize("rms", TLC)
-def test_the_closed_form_of_two_phase_commit_is_what_tlc_counts(rms: int) -> None:
+def test_the_formula_for_two_phase_commit_matches_tlc(rms: int) -> None:
     """Distinct and generated states."""
     assert two_phase(rms) == TLC[rms]
 
 
 @pytest.mark.parametrize("rms", TLC_WITH_SYMMETRY)
-def test_the_closed_form_of_its_orbits_is_what_tlc_counts(rms: int) -> None:
+def test_the_formula_for_orbits_matches_tlc(rms: int) -> None:
     """With symmetry, where each orbit has one representative."""
     assert two_phase_orbits(rms) == TLC_WITH_SYMMETRY[rms]

@@ -11,7 +11,7 @@ from tests.benchmarks import histories
 from tests.benchmarks.measure import WrongResult
 
 
-def test_a_history_is_judged_as_a_command(tmp_path: Path) -> None:
+def test_a_history_is_checked_through_the_command_line(tmp_path: Path) -> None:
     case = histories.cases(quick=True)[0]
     run = case.run(0, tmp_path)
     assert run.wall_s >= run.judged_s > 0
@@ -20,7 +20,7 @@ def test_a_history_is_judged_as_a_command(tmp_path: Path) -> None:
     )
 
 
-def test_another_verdict_than_the_known_one_makes_no_row(tmp_path: Path) -> None:
+def test_an_unexpected_verdict_is_not_recorded(tmp_path: Path) -> None:
     case = evolve(histories.cases(quick=True)[0], verdict="violated")
     with pytest.raises(WrongResult):
         case.run(0, tmp_path)

@@ -29,7 +29,7 @@ def spin(rms: int, fairness: Fairness, distinct: int, cache: Path) -> NestedSpin
 
 @pytest.mark.external
 @pytest.mark.parametrize("rms", [1, 3, 4])
-def test_spin_stores_the_states_of_the_model_where_everybody_decides(rms: int, tmp_path: Path) -> None:
+def test_spin_stores_every_state_when_termination_holds(rms: int, tmp_path: Path) -> None:
     """It counts each state exactly once, even though it searches only for cycles."""
     assert spin(rms, "as declared", two_phase(rms).distinct, tmp_path).run().distinct == (
         two_phase(rms).distinct
@@ -38,7 +38,7 @@ def test_spin_stores_the_states_of_the_model_where_everybody_decides(rms: int, t
 
 @pytest.mark.external
 @pytest.mark.parametrize("fairness", ["the TM may wait", "none"])
-def test_spin_finds_a_cycle_where_less_is_fair(fairness: Fairness, tmp_path: Path) -> None:
+def test_spin_finds_a_cycle_with_less_fairness(fairness: Fairness, tmp_path: Path) -> None:
     """As we do: see the next test."""
     assert spin(3, fairness, two_phase(3).distinct, tmp_path).run().distinct > 0
 
@@ -58,7 +58,7 @@ def test_the_spec_is_violated_where_spin_finds_a_cycle(spec: str, violated: bool
     [{"violated": True}, {"expected": Counts(1, 1)}, {"edges": 654}, {"spec": WAITS}],
     ids=["verdict", "counts", "edges", "spec"],
 )
-def test_another_answer_than_the_expected_one_is_an_error(other: dict[str, object], tmp_path: Path) -> None:
+def test_an_unexpected_verdict_is_an_error(other: dict[str, object], tmp_path: Path) -> None:
     """Its speed means nothing."""
     wrong = evolve(DECIDES, cache=tmp_path)
     for name, value in other.items():
@@ -68,7 +68,7 @@ def test_another_answer_than_the_expected_one_is_an_error(other: dict[str, objec
 
 
 @pytest.mark.external
-def test_spin_with_another_answer_is_an_error(tmp_path: Path) -> None:
+def test_an_unexpected_verdict_from_spin_is_an_error(tmp_path: Path) -> None:
     """Other states, or a cycle where there should be none."""
     with pytest.raises(WrongResult, match="288 states, where 289 is right"):
         spin(3, "as declared", 289, tmp_path).run()

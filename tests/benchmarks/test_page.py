@@ -34,7 +34,7 @@ def test_only_the_tables_of_a_measured_section_are_replaced() -> None:
 
 
 @pytest.mark.parametrize("text", ["", PAGE.replace("end of", ""), PAGE * 2, PAGE.replace(page.END, "", 1)])
-def test_a_page_without_one_place_for_a_section_is_refused(text: str) -> None:
+def test_a_page_needs_exactly_one_marker_for_each_section(text: str) -> None:
     with pytest.raises(page.NoPlace, match="the page needs one line `<!-- measured: "):
         page.with_tables(text, {"proofs": "new", "searches": "new"})
 

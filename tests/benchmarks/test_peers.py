@@ -52,7 +52,7 @@ def cargo_cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.mark.parametrize("rms", [1, 3, 4, 5])
-def test_the_ceiling_counts_what_the_model_has(rms: int, tmp_path: Path) -> None:
+def test_the_ceiling_counts_the_expected_states(rms: int, tmp_path: Path) -> None:
     """The hand-written C searches the same states and transitions."""
     assert checked_run(ready(Ceiling(rms), tmp_path)).counts == two_phase(rms)
     by_bits = Ceiling(rms, "hand-written C, bit-parallel", "two_phase_bits.c")
@@ -61,26 +61,26 @@ def test_the_ceiling_counts_what_the_model_has(rms: int, tmp_path: Path) -> None
 
 @pytest.mark.external
 @pytest.mark.parametrize("rms", [3, 5])
-def test_spin_counts_what_the_model_has(rms: int, tmp_path: Path) -> None:
+def test_spin_counts_the_expected_states(rms: int, tmp_path: Path) -> None:
     """Stored states are distinct ones; transitions are generated ones."""
     assert checked_run(ready(Spin(rms), tmp_path)).counts == two_phase(rms)
 
 
 @pytest.mark.external
 @pytest.mark.parametrize(("rms", "workers"), [(5, 2)])
-def test_stateright_counts_what_the_model_has(rms: int, workers: int, cargo_cache: Path) -> None:
+def test_stateright_counts_the_expected_states(rms: int, workers: int, cargo_cache: Path) -> None:
     """Whatever the number of its threads."""
     assert checked_run(ready(Stateright(rms, workers), cargo_cache)).counts == two_phase(rms)
 
 
-def test_the_reference_engine_counts_what_the_model_has(tmp_path: Path) -> None:
+def test_the_reference_engine_counts_the_expected_states(tmp_path: Path) -> None:
     """As the command that the benchmark runs."""
     ours = Quorate("python", "two-phase-commit", "rms=3", two_phase(3))
     assert checked_run(ready(ours, tmp_path)).counts == two_phase(3)
 
 
 @pytest.mark.external
-def test_paxos_by_hand_counts_what_tlc_counts(tmp_path: Path) -> None:
+def test_handwritten_paxos_matches_the_counts_of_tlc(tmp_path: Path) -> None:
     """This gives confidence in its count for four ballots, which no other tool has confirmed."""
     results = []
     for ballots in (2, 3, 4):
@@ -111,7 +111,7 @@ def test_the_hand_written_c_compiles_without_a_warning(name: str, tmp_path: Path
     assert (result.exit_code, result.errors) == (0, "")
 
 
-def test_a_peer_with_other_counts_is_an_error(tmp_path: Path) -> None:
+def test_a_peer_with_wrong_counts_is_an_error(tmp_path: Path) -> None:
     """A search of something else must not become a row."""
     peer = Quorate("python", "two-phase-commit", "rms=2", two_phase(3))
     with pytest.raises(WrongResult, match="distinct=56"):
@@ -127,7 +127,7 @@ def test_a_search_that_ends_at_a_violation_is_an_error(tmp_path: Path) -> None:
 
 
 @pytest.mark.external
-def test_a_missing_tool_is_named_with_the_way_to_get_it(
+def test_a_missing_tool_is_reported_with_installation_advice(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The reason is what the table prints."""
@@ -152,7 +152,7 @@ def pan(stored: str, transitions: str) -> str:
 
 
 @pytest.mark.external
-def test_a_count_that_spin_rounded_agrees_only_in_all_its_digits() -> None:
+def test_a_rounded_count_from_spin_must_match_in_every_printed_digit() -> None:
     """pan prints eight digits of 123,558,402."""
     expected = Counts(10_340_352, 123_558_402)
     assert parse_counts(pan("10340352", "1.235584e+08"), expected) == expected
@@ -186,7 +186,7 @@ def test_a_ratio_is_the_median_of_the_ratios_of_each_round() -> None:
 
 
 @pytest.mark.external
-def test_a_peer_that_does_not_exist_cannot_be_left_out() -> None:
+def test_excluding_an_unknown_peer_is_an_error() -> None:
     """The error for a misspelled name lists the valid names."""
     result = measured([sys.executable, HERE / "run.py", "--without", "Spinn"])
     assert result.exit_code == 2

@@ -31,7 +31,7 @@ def test_a_counterexample_counts_only_if_it_is_a_shortest_one() -> None:
         EARLY.checked(make_result("violated", 6))
 
 
-def test_a_proof_of_what_is_broken_is_an_error_and_so_is_the_opposite() -> None:
+def test_a_proof_with_the_wrong_verdict_is_an_error() -> None:
     """Its speed means nothing."""
     with pytest.raises(WrongResult, match="is proved for this size"):
         EARLY.checked(make_result("proved for this size"))
@@ -39,7 +39,7 @@ def test_a_proof_of_what_is_broken_is_an_error_and_so_is_the_opposite() -> None:
         evolve(EARLY, steps=None).checked(make_result("violated", 5))
 
 
-def test_what_was_not_decided_is_a_row_that_says_so() -> None:
+def test_an_undecided_proof_gets_a_row_that_says_so() -> None:
     """A budget that ran out is no mistake."""
     outcome = EARLY.checked(make_result("bounded to depth 3"))
     assert outcome == "not decided, commit_validity: so far"

@@ -25,12 +25,12 @@ def test_a_ratio_compares_the_runs_of_one_round(tmp_path: Path, monkeypatch: pyt
     assert "| `--disk`, a tenth of the memory | 2 | 8.0 | 9.0 | in memory | 3.00 | 2.0% | 5 |" in lines
 
 
-def test_a_search_that_runs_out_of_memory_is_no_row(tmp_path: Path) -> None:
+def test_a_search_that_runs_out_of_memory_is_not_recorded(tmp_path: Path) -> None:
     with pytest.raises(WrongResult, match="did not finish"):
         large.Way("too small", 1, ("--memory", "0.001")).run(7, tmp_path)
 
 
-def test_a_command_with_another_exit_code_is_no_row() -> None:
+def test_a_command_with_an_unexpected_exit_code_is_not_recorded() -> None:
     with pytest.raises(WrongResult, match="exit 2"):
         Command("diff no-such-spec", 1).run()
 

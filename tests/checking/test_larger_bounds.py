@@ -99,7 +99,7 @@ def test_each_bound_is_raised_in_turn_and_then_all_together() -> None:
     ]
 
 
-def test_nothing_larger_is_tried_unless_asked() -> None:
+def test_larger_bounds_are_tried_only_on_request() -> None:
     """This is the default of `check` in every released version."""
     result = check(Counters(bad=4))
     assert (result.holds, result.larger_bounds) == (True, ())

@@ -330,7 +330,7 @@ class CatchesEverything(Model[Stores]):
             await s.cache.incr("visits")
 
 
-def test_an_error_of_the_store_does_not_stand_in_for_a_timeout():
+def test_a_store_error_does_not_count_as_a_timeout():
     assert limits(check(CatchesEverything())) == [WarningCode.FAULT_NOT_INJECTED]
 
 

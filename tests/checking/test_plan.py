@@ -384,7 +384,7 @@ def test_one_more_fault_comes_first_and_combinations_before_further_steps():
     ]
 
 
-def test_without_an_estimate_a_series_goes_on_until_a_search_is_cut():
+def test_without_an_estimate_a_series_continues_until_a_search_is_cut_off():
     searched_constants = []
     for instance in follow(list_further((), {"nodes": [4, 5, 6, 7]}, {})):
         searched_constants += [instance.limits["nodes"]] * instance.is_affordable

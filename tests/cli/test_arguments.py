@@ -38,7 +38,7 @@ def show(prefix: str, form: str | None) -> None:
     ["-hello", "-h", "--help", "-1", "--", "-", "---", "--revison", "--revison=3", "-=", "", "--raw "],
 )
 @pytest.mark.parametrize("rest", [[], ["--revision", "3"]])
-def test_a_value_is_taken_as_it_is(value: str, rest: list[str]) -> None:
+def test_a_value_is_passed_through_unchanged(value: str, rest: list[str]) -> None:
     for argv in (["x", value, *rest], [*rest, "x", value]):
         result = CliRunner().invoke(put, argv)
         assert result.exit_code == 0, result.output

@@ -115,7 +115,7 @@ def test_a_spec_of_the_library_is_a_hit(check):
     assert [check("two-phase-commit", "-c", "rms=1", "--no-larger-bounds") for _ in range(2)] == [PASS, HIT]
 
 
-def test_the_file_and_name_that_were_asked_for(check):
+def test_the_cache_depends_on_the_requested_file_and_name(check):
     write("base.py", spec("L = 0"))
     for limit, expected in ((3, PASS), (3, HIT), (5, VIOLATED)):
         write("s.py", f"import base\nfrom base import Counter\nbase.L = {limit}\n")

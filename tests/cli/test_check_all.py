@@ -12,7 +12,7 @@ from checker.tools import whole_library
 @pytest.mark.parametrize(
     ("options", "at_once"), [(("--jobs", "1"), {1}), (("--jobs", "3"), {3}), ((), {*range(1, 9)})]
 )
-def test_as_many_checks_run_at_once_as_asked_for(
+def test_the_requested_number_of_checks_run_concurrently(
     quorate: Any, monkeypatch: pytest.MonkeyPatch, options: tuple[str, ...], at_once: set[int]
 ) -> None:
     calls: dict[str, Any] = {}

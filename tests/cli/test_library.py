@@ -24,7 +24,7 @@ def test_the_library_knows_its_specs_and_their_variants():
     assert len(by_id) == len(entries), "no id is used twice"
 
 
-def test_a_file_is_loaded_by_its_path_though_its_folder_is_called_specs(specs):
+def test_a_file_in_a_folder_called_specs_is_loaded_by_its_path(specs):
     model = find(str(specs / "counter.py"))
     assert specs.name == "specs"
     assert model.__name__ == "Counter"

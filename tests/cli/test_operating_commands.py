@@ -31,7 +31,7 @@ def test_ctrl_c_prints_no_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("prefix", ["", "n4: joining as a non-voter ... "])
-def test_a_change_without_a_majority_names_both_ways_out(
+def test_a_change_without_a_majority_suggests_both_remedies(
     prefix: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The nodes may or may not come back. The error starts on a new line, without leaving an empty one."""

@@ -45,7 +45,7 @@ def test_a_repeated_check_is_cached(check, quorate):
     assert check("--no-cache") == (False, 0)
 
 
-def test_a_violation_comes_back_with_its_counterexample(check, quorate):
+def test_a_cached_violation_includes_its_counterexample(check, quorate):
     assert check("-c", "most=1") == (False, 1)
     result = quorate("check", "spec.py", "-c", "most=1", "--trace", "trace.json")
     assert (CACHED in result.stdout, result.exit_code) == (True, 1)
@@ -75,7 +75,7 @@ class Finishing(Model[State]):
 """
 
 
-def test_a_trace_of_processes_comes_back_in_a_new_process(check):
+def test_a_cached_trace_of_processes_is_restored_in_a_new_process(check):
     Path("spec.py").write_text(PROCESSES)
     command = [sys.executable, "-P", "-m", "checker", "check", "spec.py", "--format", "json"]
     first, again = (json.loads(subprocess.run(command, capture_output=True).stdout) for _ in range(2))

@@ -109,7 +109,7 @@ main()
 """
 
 
-def test_ctrl_c_may_come_while_progress_is_written(monkeypatch, capfd):
+def test_ctrl_c_during_progress_output_is_handled(monkeypatch, capfd):
     """A buffered stream is not reentrant, so the signal handler must not write to it."""
 
     class Interrupted(io.FileIO):

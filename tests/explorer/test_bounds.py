@@ -76,7 +76,7 @@ def test_a_bound_of_zero_is_respected():
     assert clamp(find("raft-snapshots-as-raft")(), {"crashes": 1}) == {"crashes": 0}
 
 
-def test_a_featured_trace_keeps_its_bounds_until_play_goes_on():
+def test_a_featured_trace_keeps_its_bounds_until_play_continues():
     explorer = make_explorer("raft")
     view = explorer.look({"trace": "raft-partition"})
     assert (view["about"]["lifted"], view["scene"]["timers"]) == (None, [])

@@ -269,7 +269,7 @@ def test_counters_are_also_sent_and_accepted_as_strings(cluster: Path) -> None:
         assert store.ask("POST", "/v1/counters/large", json={"amount": "1.0"}).status_code == 422
 
 
-def test_a_stopping_leader_leaves_no_request_in_doubt(tmp_path: Path) -> None:
+def test_a_stopping_leader_leaves_no_request_with_an_unknown_outcome(tmp_path: Path) -> None:
     """Each request succeeds, gets a 503 or fails to connect. No connection is cut in the middle of a request."""
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")

@@ -74,7 +74,7 @@ def test_a_tail_that_is_cut_or_overwritten_at_any_byte_leaves_a_prefix(tmp_path:
         assert recover(tmp_path, contents[:size] + filler * (len(contents) - size)) == COMMANDS[:complete]
 
 
-def test_records_behind_a_lost_write_never_come_back(tmp_path: Path) -> None:
+def test_records_after_a_lost_write_never_reappear(tmp_path: Path) -> None:
     first, *unsynced = write(tmp_path, synced=1)
     for kept in itertools.product((False, True), repeat=len(unsynced)):
         tail = [record if keep else bytes(len(record)) for record, keep in zip(unsynced, kept, strict=True)]

@@ -291,7 +291,7 @@ def test_a_reply_without_a_request_makes_later_ones_ambiguous() -> None:
     assert (first, second) == ([1], [Ambiguous((1,))])
 
 
-def test_a_client_that_releases_a_lock_is_not_told_that_it_holds_it(folder: Path) -> None:
+def test_a_release_is_not_answered_as_if_the_lock_were_held(folder: Path) -> None:
     assert run("cluster", "init", "--service", SPECS / "lock_server.py")[0] == run("cluster", "start")[0] == 0
     assert [run("cluster", "request", text)[1] for text in ("Acquire(1)", "Acquire(2)", "Release(1)")] == [
         "n1: Granted()",

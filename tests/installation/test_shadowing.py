@@ -65,7 +65,7 @@ def test_a_node_started_with_dash_m_is_recognised(tmp_path: Path) -> None:
         assert local.running(folder, "n1") is None
 
 
-def test_other_commands_are_not_taken_for_ours() -> None:
+def test_other_programs_are_not_mistaken_for_quorate() -> None:
     assert parse_module_command(module_command("impl", "a", "n1")) == ["impl", "a", "n1"]
     assert not parse_module_command(["python", "-P", "other.py", "impl", "a", "n1"])
     assert not parse_module_command([])

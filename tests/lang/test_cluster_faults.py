@@ -86,7 +86,7 @@ class Asking(Asks, Cluster[Node, Waiter, Question, None, Go]):
 @pytest.mark.parametrize(
     "faults", [{}, {"crashes": 1}, {"crashes": 1, "lossy": True}, {"duplicating": True}], ids=str
 )
-def test_a_fault_beyond_its_budget_is_no_way_out_of_a_deadlock(
+def test_a_fault_beyond_its_budget_does_not_prevent_a_deadlock(
     engine: Engine, faults: dict[str, Any]
 ) -> None:
     """All nodes wait for each other, and one more crash would not help."""
@@ -105,7 +105,7 @@ def test_a_cluster_that_waits_for_clients_is_not_deadlocked(engine: Engine, faul
     assert result["deadlock_freedom"].holds
 
 
-def test_a_proof_does_not_count_a_fault_as_a_way_out_of_a_deadlock() -> None:
+def test_a_fault_does_not_prevent_a_deadlock_in_a_proof() -> None:
     """The prover agrees with the search on both the deadlocked cluster and the one that waits for clients."""
     stuck = prove(Asking(crashes=1), properties=["deadlock_freedom"])
     assert str(stuck["deadlock_freedom"].verdict) == "violated"

@@ -377,7 +377,7 @@ def test_the_mark_of_an_override_wins() -> None:
         ),
     ],
 )
-def test_what_a_parameter_ranges_over(name: str, expected: list[Any]) -> None:
+def test_the_domain_of_a_parameter(name: str, expected: list[Any]) -> None:
     """It ranges over the members of a set, the distinct members of a bag, the items of a sequence or the keys of a map."""
     assert witnesses(MODEL, name) == expected
 

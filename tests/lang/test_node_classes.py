@@ -377,7 +377,7 @@ def test_a_first_value_follows_the_order_of_the_bases(load, base):
         ),
     ],
 )
-def test_what_would_silently_be_ignored_is_refused(load, extra, message):
+def test_code_that_would_be_silently_ignored_is_refused(load, extra, message):
     with pytest.raises(SpecError) as raised:
         violated_names(load(more=GREEDY + extra, name="Made")())
     assert message in str(raised.value)

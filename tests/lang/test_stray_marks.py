@@ -80,7 +80,7 @@ def test_a_mark_in_a_type_of_a_node_protocol(tmp_path: Path, line: str) -> None:
         "formula",
     ],
 )
-def test_a_mark_beside_the_model(tmp_path: Path, text: str, at: str) -> None:
+def test_a_mark_outside_the_model_is_refused(tmp_path: Path, text: str, at: str) -> None:
     assert mistake(tmp_path, text) == (STRAY, at)
 
 

@@ -51,7 +51,7 @@ def entry(cls: type[Model[Any]]) -> Entry:
     return Entry("", cls, "", varies(cls))
 
 
-def test_a_variant_names_its_original_though_it_derives_from_something_else() -> None:
+def test_a_variant_names_its_original_even_with_another_base_class() -> None:
     """A subclass of the variant is in turn a variant of that variant."""
     assert varies(Sketch) is TransactionCommit
     assert varies(Smaller) is Sketch

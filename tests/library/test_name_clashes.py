@@ -176,7 +176,7 @@ def test_copy_outside_the_import_path_is_an_error(command: tuple[str, ...], code
     assert "PYTHONPATH" in output
 
 
-def test_file_that_imports_its_namesake_is_told_the_library_name() -> None:
+def test_a_file_that_imports_its_namesake_gets_the_library_name_in_the_error() -> None:
     write({COPY: OURS})
     assert "`quorate.specs.transactions.two_phase_commit`" in quorate("check", COPY, code=2)
     write({COPY: OURS.replace("from specs", "from quorate.specs")})

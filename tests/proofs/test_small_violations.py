@@ -41,7 +41,9 @@ def test_small_instances_are_searched_before_the_proof(monkeypatch: pytest.Monke
     assert result["deadlock_freedom"].trace is not None
 
 
-def test_a_failed_proof_searches_them_before_it_asks_the_solver(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failed_proof_searches_small_instances_before_it_calls_the_solver(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr("checker.proofs.any_size._find_early_violation", lambda *_: None)
     monkeypatch.setattr("checker.proofs.any_size._AnySize._prove_instance", fail)
     result = prove(Bank(), any_size=True)

@@ -227,7 +227,7 @@ def test_any_json_is_a_value_or_a_call_error(kind, data):
     assert kind.fault(value) is None
 
 
-def test_tags_of_a_union_differ_though_names_do_not():
+def test_union_options_with_the_same_name_get_different_tags():
     @frozen
     class Ask:
         other: bool

@@ -31,11 +31,11 @@ def test_a_problem_shows_what_where_why_and_what_instead(tmp_path, monkeypatch):
     )
 
 
-def test_a_problem_without_place_has_no_source():
+def test_a_problem_without_a_location_has_no_source():
     assert render_problem(Problem("a/b", "it is wrong")) == "error[a/b]: it is wrong\n"
 
 
-def test_a_place_in_a_file_that_is_gone_still_has_its_name():
+def test_a_location_in_a_deleted_file_keeps_its_file_name():
     problem = Problem("a/b", "wrong", at=Location("/nowhere/a.py", 3, 1))
     assert render_problem(problem) == "error[a/b]: wrong\n --> /nowhere/a.py:3:1\n"
 
@@ -45,7 +45,7 @@ def test_carets_end_with_the_line():
     assert render_problem(problem).splitlines()[-1] == " |    ^^^^"
 
 
-def test_of_a_very_long_line_the_part_around_the_place_is_shown(tmp_path):
+def test_a_long_line_is_cut_to_the_part_around_the_location(tmp_path):
     (tmp_path / "h.json").write_text("a" * 100_000 + "!" + "b" * 100_000)
     text = render_problem(Problem("x/y", "wrong", at=Location(str(tmp_path / "h.json"), 1, 100_001)))
     source, carets = text.splitlines()[3:5]

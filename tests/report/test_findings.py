@@ -60,7 +60,7 @@ def test_an_annotation_outside_the_checkout_names_no_file():
     assert github.render([Finding("s", "p", "warning", "unknown", "m")]) == "::warning title=s%3A p::m\n"
 
 
-def test_markdown_shows_the_text_of_users_as_it_is():
+def test_markdown_shows_user_text_verbatim():
     unusual = Finding(
         "s", "a|b", "error", "violated", "<b> @team #12\n*x* `y` https://a.b", details="```\n</details>"
     )

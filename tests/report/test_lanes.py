@@ -73,7 +73,7 @@ def trace_with_summaries(*events):
     return evolve(plain, steps=steps)
 
 
-def test_a_summary_of_the_node_stands_in_for_changes_that_cannot_be_shown():
+def test_a_node_summary_replaces_changes_that_cannot_be_shown():
     assert draw(trace_with_summaries(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A), None), 80) == [
         "   A   B   C                     A         B         C",
         "1  ●   │   │  starts   leader    [x]       [x]       [x]",
@@ -89,7 +89,7 @@ def test_with_less_room_only_the_node_of_the_step_shows_its_log():
     ]
 
 
-def test_beside_changes_the_summary_is_verbose():
+def test_the_summary_accompanies_changes_only_when_verbose():
     plain = trace_with_summaries(Event(Node.A, "acts"))
     changed = evolve(plain, steps=(plain.steps[0], evolve(plain.steps[1], state=State(Node.B))))
     assert draw(changed, 80)[1:] == ["1  ●   │   │  acts  at A -> B"]

@@ -98,7 +98,7 @@ DRAW = """async source => {
 
 
 @pytest.mark.external
-def test_mermaid_draws_every_text_as_it_is(chromium) -> None:  # noqa: F811
+def test_mermaid_draws_every_text_verbatim(chromium) -> None:  # noqa: F811
     package, path = LIBRARY_FILES["mermaid.js"]
     with tarfile.open(fileobj=io.BytesIO(fetch_tarballs({package: PINS[package]})[package])) as archive:
         script = archive.extractfile(f"package/{path}").read().decode()

@@ -125,7 +125,7 @@ def test_the_first_lectures_have_each_kind_and_every_exercise_has_hints() -> Non
         ("who-must-be-asked", "two-phase-commit", "cannot be read"),
     ],
 )
-def test_an_answer_of_another_form_is_told(name: str, answer: str, message: str) -> None:
+def test_an_answer_in_the_wrong_form_is_reported(name: str, answer: str, message: str) -> None:
     with pytest.raises(CallError, match=message):
         grade_answer(COURSE[name], answer)
 
@@ -188,7 +188,7 @@ def test_a_teacher_writes_what_is_needed_and_no_more(tmp_path: Path) -> None:
         ('kind = "too late"\ngoal = "consistency"\ntrace = "none.json"', "none.json` cannot be read"),
     ],
 )
-def test_a_slip_of_a_teacher_is_told(text: str, message: str, tmp_path: Path) -> None:
+def test_a_mistake_in_an_exercise_is_reported(text: str, message: str, tmp_path: Path) -> None:
     (tmp_path / "run.txt").write_text("rm_prepares(rm1)")
     with pytest.raises(CallError, match=message):
         grade_answer(write_exercise(tmp_path, text), str(tmp_path / "run.txt") if "reach" in text else "1")
@@ -214,7 +214,7 @@ def quorate(*arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-def test_the_command_lists_shows_and_judges(tmp_path: Path) -> None:
+def test_the_command_lists_shows_and_grades(tmp_path: Path) -> None:
     listed = quorate()
     assert all(name in listed.stdout for name in COURSE)
     result = quorate("what-the-manager-knows", "--hint", "--solution")

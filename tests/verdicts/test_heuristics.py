@@ -105,7 +105,7 @@ def test_clients_send_an_empty_string_if_a_handler_tests_for_it(tmp_path):
     )
 
 
-def test_a_refinement_that_cannot_judge_a_step_says_so(tmp_path):
+def test_a_refinement_that_cannot_check_a_step_says_so(tmp_path):
     changes = [("    n: int = 0", '    n: Annotated[int, Between(0, "cap")] = 0')]
     code, output = run(tmp_path, "check", "refinement_off_by_one:M", changes=changes)
     assert (code, "reads `cap` and still exceeds" in output) == (3, True)

@@ -148,7 +148,7 @@ ALWAYS_ADVANCING = {
 
 
 @pytest.mark.parametrize("name", ALWAYS_ADVANCING)
-def test_falling_ranks_do_not_excuse_a_loop_for_ever(name, tmp_path):
+def test_decreasing_ranks_do_not_excuse_an_infinite_loop(name, tmp_path):
     result = run(tmp_path, ALWAYS_ADVANCING[name], options="daemon=True")
     assert str(result.verdict) == "exhaustive within bounds"
     assert "at most 64 iterations" in result.bounds_reached[0].bound

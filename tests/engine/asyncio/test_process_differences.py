@@ -188,7 +188,7 @@ HARMLESS = {
 
 @pytest.mark.parametrize("define", ["def", "async def"])
 @pytest.mark.parametrize("name", REPORTED)
-def test_what_is_not_explored_is_a_warning(name, define, tmp_path):
+def test_an_unexplored_difference_is_a_warning(name, define, tmp_path):
     body, top, text = REPORTED[name]
     result = run(tmp_path, body, top=f"{TOP}\n{top}", nodes=2, define=define)
     assert any(text in warning and (warning.at or text == "sampled") for warning in result.warnings), (
@@ -198,7 +198,7 @@ def test_what_is_not_explored_is_a_warning(name, define, tmp_path):
 
 @pytest.mark.parametrize("define", ["def", "async def"])
 @pytest.mark.parametrize("name", HARMLESS)
-def test_what_cannot_differ_gets_no_warning(name, define, tmp_path):
+def test_a_value_that_cannot_differ_gets_no_warning(name, define, tmp_path):
     body, top = HARMLESS[name]
     assert not codes(run(tmp_path, body, top=f"{TOP}\n{top}", nodes=2, define=define))
 

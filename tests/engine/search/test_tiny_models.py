@@ -26,7 +26,7 @@ def list_visited(model: Model[Any], order: Order) -> list[Any]:
     return search.states
 
 
-def test_the_clock_starts_anywhere_and_runs_for_ever() -> None:
+def test_the_clock_starts_at_any_hour_and_runs_forever() -> None:
     """Each hour is an initial state, so no tick finds a new state."""
     result = check(Clock(hours=3))
     assert list_visited(Clock(hours=3), "bfs") == [Hand(0), Hand(1), Hand(2)]

@@ -110,7 +110,7 @@ def test_an_interrupt_never_finds_a_container_empty_while_it_is_restored(watched
     assert (container, sizes) == (original, {len(original)})
 
 
-def test_a_place_that_is_discovered_later_is_watched(watched):
+def test_a_container_that_is_discovered_later_is_watched(watched):
     statics, _ = watched
     statics.watch(later := [], "later")
     later.append(1)

@@ -182,7 +182,7 @@ COMMANDS = {
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_a_fault_is_no_way_out_of_a_deadlock(command, tmp_path):
+def test_a_fault_does_not_prevent_a_deadlock(command, tmp_path):
     result = COMMANDS[command](load(FAULTS, tmp_path).Stuck())
     assert [prop.name for prop in result.violated] == ["deadlock_freedom"]
 

@@ -651,7 +651,7 @@ def test_a_method_of_a_service_is_a_call_under_a_plain_decorator(tmp_path):
     compare_everywhere(graph)
 
 
-def test_a_random_delay_is_accepted_beside_an_initial_method(tmp_path):
+def test_a_random_delay_is_accepted_together_with_an_initial_method(tmp_path):
     body = "        await asyncio.sleep(random.random())\n\n    @initial\n    def setup(self, s):\n        s.n = 1\n"
     assert check(load("from quorate import initial\n" + SURROUNDINGS + body, tmp_path).Spec()).holds
 

@@ -130,7 +130,7 @@ def test_a_trace_names_the_nodes_in_a_message_as_it_names_their_lanes(name, view
     assert re.findall(r"(?:primary|backup|client)=\d", text) == []
 
 
-def test_what_only_happens_in_the_fast_runs_is_not_held_against_a_solution(tmp_path):
+def test_a_failure_seen_only_in_fast_runs_does_not_count_against_a_solution(tmp_path):
     """Their process is the only one that holds several nodes."""
     lie = (
         'import sys\nif "checker.teaching.labs.in_place" in sys.modules: Server.receive = lambda *_: 1 / 0\n'

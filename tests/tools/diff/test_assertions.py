@@ -137,7 +137,7 @@ def test_weakened_assertions(tmp_path: Path, case: str) -> None:
         ("verify(s)", [("most", "limit"), ("verify(s)", "verify(s, limit=2)")], False),
     ],
 )
-def test_a_rename_beside_another_edit(
+def test_a_rename_combined_with_another_edit(
     tmp_path: Path, check: str, edits: list[tuple[str, str]], is_kept: bool
 ) -> None:
     old = IMPORTS + apply_edits(SPEC, ("#check", check))

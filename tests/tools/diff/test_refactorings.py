@@ -336,7 +336,7 @@ def test_a_refactoring_keeps_properties_and_assertions(tmp_path: Path, case: str
 @pytest.mark.parametrize(
     ("test", "weakened"), [("charged < ATTEMPTS", []), ("s.total < ATTEMPTS", ["assert paid < ATTEMPTS"])]
 )
-def test_an_assertion_survives_a_rename_beside_another_edit(
+def test_an_assertion_survives_a_rename_combined_with_another_edit(
     tmp_path: Path, test: str, weakened: list[str]
 ) -> None:
     new = apply_edits(BILLING, ("paid < ATTEMPTS", test), ("paid", "charged"), ('"invoice"', '"bill"'))

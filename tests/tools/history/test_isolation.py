@@ -106,7 +106,7 @@ def test_an_interrupted_check_is_unknown() -> None:
     assert result.verdict is Verdict.UNKNOWN
 
 
-def test_the_first_impossible_response_is_kept_beside_a_worse_anomaly() -> None:
+def test_the_first_impossible_response_is_reported_along_with_a_worse_anomaly() -> None:
     result = judge(parse_history("wx1 | rx- | !wy1 | ry1"))
     violation = json.loads(render_json(result, "h"))["violation"]
     assert (violation["anomaly"]["name"], violation["culprit"]["process"]) == ("G1a", 1)

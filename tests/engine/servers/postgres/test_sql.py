@@ -221,7 +221,7 @@ def test_outcomes(case):
     assert result.seen == expected
 
 
-def test_an_index_at_serializable_is_reported_only_beside_another_transaction():
+def test_an_index_at_serializable_is_reported_only_with_a_concurrent_transaction():
     scripts = [transact(put(k, 1), level="SERIALIZABLE") for k in "xy"]
     assert limits.ONE_PLAN in str(search(*scripts).warnings)
     assert not search(scripts[0]).warnings
@@ -391,7 +391,7 @@ def test_a_limit_is_reported_only_if_it_is_touched(limit):
         f"{put('x', 1)}; CREATE TABLE IF NOT EXISTS t ()",
     ],
 )
-def test_what_cannot_be_restored_is_refused(sql):
+def test_state_that_cannot_be_restored_is_refused(sql):
     with pytest.raises(SpecError, match=r"is not supported|ACCESS EXCLUSIVE"):
         search([sql])
 

@@ -290,7 +290,7 @@ def test_a_poll_can_give_up_on_a_command_that_still_takes_its_element(wait, seco
     "use",
     [lambda connection: connection._sock.recv(1), lambda connection: connection._parser.read_response()],
 )
-def test_what_the_stand_in_lacks_is_no_violation(use):
+def test_a_feature_missing_from_the_fake_is_not_a_violation(use):
     def read(_):
         connection = redis.Connection(**ADDRESS)
         connection.send_command("PING")
