@@ -5,8 +5,9 @@ disables no step. That fails for FIFO links, and for an action such as "time out
 environment must be `Cluster`'s own, in which a step depends on one node and one event.
 
 An override that can only drop a message or disable a step is ignored: a pass then covers more than the model, and
-every trace is replayed. The tests are syntactic, and an override that they do not recognise raises `Unsupported`,
-which leaves the model to the bounded search. tests/engine/network/test_conditions.py breaks the conditions one by one.
+every trace is replayed. An override must have one of a few forms, in which each name resolves to the expected builtin.
+Any other raises `Unsupported`, which leaves the model to the bounded search.
+tests/engine/network/test_conditions.py breaks the conditions one by one.
 """
 
 from __future__ import annotations
@@ -52,7 +53,11 @@ _ACTIONS: dict[str, tuple[str, ...]] = {
 }
 """The domains of each action's parameters. The other parameters range over their types, which a domain can only restrict."""
 
-_READERS = {"all", "any", "frozenset", "isinstance", "len", "max", "min", "sum", "super"}
+_RESTRICTABLE = {*_ACTIONS, "with_message", "taken_off"} - {TICK}
+"""The methods of the environment that a spec may override, if it only drops messages or disables steps."""
+
+_READERS = (all, any, frozenset, isinstance, len, max, min, sum, super)
+"""The builtins that such an override may call on a mutable state."""
 
 _INTROSPECTION = {"eval", "exec", "__dict__", "__getattribute__"}
 
@@ -104,7 +109,9 @@ def require_standard_environment(declaration: Declaration) -> None:
             if not _has_standard_domain(action.name, parameter, index, type(model)):
                 raise Unsupported(f"`{action.name}` has its own domain for `{parameter.name}`")
     for owner in list_own_classes(type(model)):
-        for name in environment if owner is not RecordingCluster else ():
+        if owner is RecordingCluster:
+            continue
+        for name in environment:
             if name in vars(owner) and not _only_restricts(vars(owner)[name], name, declaration.plain):
                 raise Unsupported(f"`{owner.__name__}.{name}` changes the environment")
 
@@ -120,21 +127,31 @@ def _has_standard_domain(action: str, parameter: Parameter, index: int, cls: typ
 def _only_restricts(method: Any, name: str, is_plain: bool) -> bool:
     """True if each path through an override does nothing, or passes its arguments on to the base class."""
     node = parse_exactly(method)
-    if (
-        node is None
-        or name not in {*_ACTIONS, "with_message", "taken_off"} - {TICK}
-        or len(node.args.args) < 2
-    ):
+    if node is None or name not in _RESTRICTABLE or len(node.args.args) < 2 or node.args.posonlyargs:
         return False
     parameters = [argument.arg for argument in node.args.args]
-    nothing = {"with_message": parameters[1], "taken_off": "frozenset()"}.get(name, "None")
-    delegation = f"super().{name}({', '.join(parameters[1:])})"
-    results = {ast.dump(ast.parse(text, mode="eval").body) for text in (nothing, delegation)}
 
     def is_result(value: ast.expr | None) -> bool:
-        if isinstance(value, ast.IfExp):
-            return is_result(value.body) and is_result(value.orelse)
-        return ast.dump(value or ast.Constant(None)) in results
+        match value:
+            case ast.IfExp(body=body, orelse=orelse):
+                return is_result(body) and is_result(orelse)
+            case ast.Call(ast.Attribute(ast.Call(ast.Name("super") as base, [], []), called), arguments, []):
+                passed = [each.id if isinstance(each, ast.Name) else None for each in arguments]
+                return _resolve(method, base) is super and called == name and passed == parameters[1:]
+            case ast.Name(world) if name == "with_message":  # the message is dropped
+                return world == parameters[1]
+            case ast.Call(callee, [], []) if name == "taken_off":  # no packet can be delivered
+                return _resolve(method, callee) is frozenset
+            case None | ast.Constant(None):  # the action is disabled
+                return name in _ACTIONS
+        return False
+
+    def only_reads(call: ast.Call) -> bool:
+        # The body of a lambda is inspected with the rest. Any other `key` could be a function with effects.
+        has_callback = any(
+            x.arg in ("key", None) and not isinstance(x.value, ast.Lambda) for x in call.keywords
+        )
+        return not has_callback and any(_resolve(method, call.func) is reader for reader in _READERS)
 
     def is_harmless(part: ast.AST) -> bool:
         match part:
@@ -144,11 +161,21 @@ def _only_restricts(method: Any, name: str, is_plain: bool) -> bool:
                 return target not in parameters
             case ast.Attribute(ctx=ast.Store()) | ast.Subscript(ctx=ast.Store()):
                 return False
-            case ast.Call(func) if is_plain:  # any other call could change the state in place
-                return is_result(part) or (isinstance(func, ast.Name) and func.id in _READERS)
+            case ast.Call() if is_plain:  # any other call could change the state in place
+                return is_result(part) or only_reads(part)
         return not isinstance(part, ast.stmt) or isinstance(part, ast.If | ast.Assign | ast.Expr)
 
     return all(is_harmless(part) for statement in node.body for part in ast.walk(statement))
+
+
+def _resolve(function: FunctionType, expression: ast.expr) -> object:
+    """Return the global or builtin that a name in a function refers to. None for a variable or any other expression."""
+    if not isinstance(expression, ast.Name):
+        return None
+    name, codes = expression.id, nested_code(function.__code__)
+    if any(name in (*code.co_varnames, *code.co_cellvars, *code.co_freevars) for code in codes):
+        return None
+    return function.__globals__.get(name, function.__builtins__.get(name))  # type: ignore[attr-defined]  # typeshed lacks it
 
 
 def parse_exactly(function: Any) -> ast.FunctionDef | None:
@@ -156,9 +183,9 @@ def parse_exactly(function: Any) -> ast.FunctionDef | None:
     if not isinstance(function, FunctionType):
         return None
     node = source.code_node(function.__code__)
-    return (
-        node if isinstance(node, ast.FunctionDef) and matches_file(function.__code__, refresh=False) else None
-    )
+    if isinstance(node, ast.FunctionDef) and matches_file(function.__code__, refresh=False):
+        return node
+    return None
 
 
 def introspects(declaration: Declaration, function: Callable[..., Any]) -> bool:
@@ -215,10 +242,12 @@ class _IntrospectionFinder(Walker):
         match operand:
             case ast.Constant(value):
                 return value is None or isinstance(value, bool)
-            case ast.Call(ast.Name("type")) | ast.Attribute(attr="__class__"):
-                return True
-            case ast.Name(name):
-                return isinstance(function.__globals__.get(name), Enum | type)
-            case ast.Attribute(ast.Name(name)) if isinstance(function.__globals__.get(name), EnumMeta):
+            case ast.Call(callee):
+                return _resolve(function, callee) is type
+            case ast.Name():
+                return isinstance(_resolve(function, operand), Enum | type)
+            case ast.Attribute(owner, name) if name == "__class__" or isinstance(
+                _resolve(function, owner), EnumMeta
+            ):
                 return True
         return isinstance(operand, ast.Attribute) and self.unique_fields.get(operand.attr, False)

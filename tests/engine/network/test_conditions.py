@@ -82,6 +82,21 @@ def test_other_environment_keeps_its_verdict(run, member, reason, exit_code):
     assert result.exit_code == exit_code
 
 
+@pytest.mark.parametrize(
+    ("header", "signature", "body"),
+    [
+        ("", "with_message(self, w, packet)", "super = lambda: self\nreturn super().with_message(w, packet)"),
+        ("super = object", "with_message(self, w, packet)", "super().with_message(w, packet)"),
+        ("", "taken_off(self, w)", "frozenset = lambda: {w}\nreturn frozenset()"),
+    ],
+    ids=["local-super", "global-super", "local-frozenset"],
+)
+def test_override_that_shadows_a_builtin_is_refused(tmp_path, header, signature, body):
+    module = load(tmp_path, write_spec(write_method(signature, body), header=header))
+    with pytest.raises(Unsupported, match=signature.partition("(")[0]):
+        require_conditions(declare(module.Spec()))
+
+
 def test_delivery_over_the_whole_type_forges_messages(run):
     signature = "network_delivers_a_copy(self, w: State, packet: Packet[Node, Count])"
     forges = "@action\n" + write_method(signature, "super().network_delivers_a_copy(w, packet)")
@@ -417,6 +432,7 @@ def write_receive(body):
             "full(self)", "evolve(self.boots(frozenset()), history=frozenset({self.max_in_flight}))"
         ),
         write_receive("CALLS.count += 1\nreturn node, ()"),
+        write_method(REMEMBER, "Local = before\nreturn h | {1} if Local is not after else h"),
     ],
 )
 def test_code_that_depends_on_more_than_values_stays_bounded(run, member):
