@@ -8,7 +8,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.api import check_model as check
-from checker.checking.plan.larger_bounds import WALK_MARGIN
+from checker.checking.plan.budgets import WALK_MARGIN
 from checker.checking.plan.larger_instances import bounds_among
 from checker.checking.plan.wide_walks import DEPTHS, WALK_STEPS
 from checker.checking.random_behaviours import RandomBehaviours

@@ -25,7 +25,13 @@ from quorate import (
     tolerates,
 )
 
-from checker.checking.plan import cluster_stages, larger_bounds, network_recheck, wide_walks
+from checker.checking.plan import (
+    cluster_stages,
+    larger_searches,
+    network_recheck,
+    walk_stage,
+    wide_walks,
+)
 from checker.checking.plan.larger_instances import list_declared
 from checker.cli.verdict_cache import is_reproducible
 from checker.report import as_json
@@ -282,8 +288,8 @@ def test_verdict_names_the_constants_that_a_size_depends_on() -> None:
 
 @pytest.fixture
 def no_search_budget(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
-    monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
+    monkeypatch.setattr(larger_searches, "MULTIPLE", 0)
+    monkeypatch.setattr(larger_searches, "MIN_STATES", 0)
 
 
 @pytest.mark.usefixtures("no_search_budget")
@@ -298,13 +304,13 @@ def test_a_declared_instance_that_nothing_has_covered_is_a_warning(monkeypatch: 
     assert WarningCode.CLAIM_NOT_CHECKED not in [
         warning.code for warning in recheck(Election(), engine="python").warnings
     ]
-    monkeypatch.setattr(larger_bounds._Plan, "_walk_all", lambda _: None)
+    monkeypatch.setattr(walk_stage.WalkStage, "run", lambda _: None)
     assert recheck(Election(), engine="python").warnings[-1].code is WarningCode.CLAIM_NOT_CHECKED
 
 
 def test_unfinished_search_names_the_properties_that_were_open(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(larger_bounds, "MAX_TRIAL_STATES", 2)
-    monkeypatch.setattr(larger_bounds._Plan, "_estimate_states", lambda *_: 1)
+    monkeypatch.setattr(larger_searches, "MAX_TRIAL_STATES", 2)
+    monkeypatch.setattr(larger_searches.LargerSearches, "_estimate_states", lambda *_: 1)
     coverage = describe_coverage(recheck(Election(), deadlock=True))
     assert "nodes=3 crashes=1 max_in_flight=1: not finished for deadlock_freedom" in coverage
 
@@ -325,7 +331,7 @@ def test_abandoned_walks_give_the_error_or_a_warning(monkeypatch: pytest.MonkeyP
             assert self.nodes == 2
             return not node.voted
 
-    monkeypatch.setattr(larger_bounds, "walk_widely", abandon)
+    monkeypatch.setattr(walk_stage, "walk_widely", abandon)
     free = ["nodes", "crashes"]
     assert recheck(Election(), larger_bounds=free).warnings[-1].code is WarningCode.BEHAVIOURS_ABANDONED
     for engine in ("auto", "python"):

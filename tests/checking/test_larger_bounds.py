@@ -9,7 +9,7 @@ import pytest
 from checker.api import check_model as check
 from checker.api import simulate_model as simulate
 from checker.checking import native_search
-from checker.checking.plan import larger_bounds
+from checker.checking.plan import larger_bounds, larger_searches, walk_stage
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.cli.verdict_cache import is_reproducible
 from checker.engine.search.budget import INTERRUPTED, OutOfBudget
@@ -270,8 +270,8 @@ class Noisy(Model[Wide]):
 @pytest.fixture
 def tiny_budget(monkeypatch):
     """Shrink the budget so that no exhaustive search with larger bounds fits."""
-    monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
-    monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
+    monkeypatch.setattr(larger_searches, "MIN_STATES", 0)
+    monkeypatch.setattr(larger_searches, "MULTIPLE", 0)
 
 
 ENGINES = ["python", "native"]
@@ -356,8 +356,8 @@ def test_deadlocks_and_step_properties_are_shortened_too(tiny_budget, model, nam
 
 
 def test_an_instance_out_of_proportion_is_left_to_the_walks(monkeypatch):
-    monkeypatch.setattr(larger_bounds, "PROPORTIONAL_STATES", 0)
-    monkeypatch.setattr(larger_bounds, "PROPORTION", 2)
+    monkeypatch.setattr(larger_searches, "PROPORTIONAL_STATES", 0)
+    monkeypatch.setattr(larger_searches, "PROPORTION", 2)
     together, skipped, walks = check(Counters(), larger_bounds=True, engine="python").larger_bounds[2:]
     assert (dict(together.constants), together.outcome) == ({"most": 3, "other": 3}, "holds")
     assert (dict(skipped.constants), skipped.outcome) == ({"most": 4, "other": 4}, "skipped")
@@ -365,7 +365,7 @@ def test_an_instance_out_of_proportion_is_left_to_the_walks(monkeypatch):
 
 
 def test_an_interrupt_keeps_a_violation_for_which_smaller_bounds_are_being_tried(monkeypatch):
-    results, stops, run_check = [], [], larger_bounds.run_check
+    results, stops, run_check = [], [], larger_searches.run_check
 
     def interrupted_after_a_violation(model, options):
         if any(result.violated for result in results):
@@ -374,7 +374,7 @@ def test_an_interrupt_keeps_a_violation_for_which_smaller_bounds_are_being_tried
         results.append(run_check(model, options))
         return results[-1]
 
-    monkeypatch.setattr(larger_bounds, "run_check", interrupted_after_a_violation)
+    monkeypatch.setattr(larger_searches, "run_check", interrupted_after_a_violation)
     result = check(Counters(bad=6), larger_bounds=["most"], stopped=lambda: bool(stops))
     assert (result.exit_code, stops) == (1, [True])
 
@@ -410,8 +410,8 @@ def test_an_error_with_the_largest_bounds_does_not_hide_a_violation_with_smaller
 
 
 def test_a_spent_budget_keeps_the_violation_with_the_largest_bounds(monkeypatch):
-    monkeypatch.setattr(larger_bounds, "TRIAL_STATES", 12)
-    monkeypatch.setattr(larger_bounds, "COMPILATION_STATES", larger_bounds.MIN_STATES)
+    monkeypatch.setattr(larger_searches, "TRIAL_STATES", 12)
+    monkeypatch.setattr(larger_searches, "COMPILATION_STATES", larger_searches.MIN_STATES)
     result = check(Counters(bad=7), larger_bounds=["most"])
     outcomes = [(dict(attempt.constants)["most"], attempt.outcome) for attempt in result.larger_bounds]
     assert outcomes == [(3, "holds"), (6, "violated")]
@@ -492,7 +492,8 @@ def test_a_walk_that_leaves_the_boundary_is_reported(engine):
 
 def test_a_recheck_without_time_declares_no_instance(monkeypatch):
     first, declared = check(Counters()), []
-    monkeypatch.setattr(larger_bounds, "valid_instance", lambda model, larger: declared.append(larger))
+    for stage in (larger_searches, walk_stage):
+        monkeypatch.setattr(stage, "valid_instance", lambda model, larger: declared.append(larger))
     monkeypatch.setattr(larger_bounds.FirstSearch, "run", lambda _: first)
     result = larger_bounds.check_by_plan(Counters(), CheckOptions(stopped=lambda: True), True, {})
     assert result.holds

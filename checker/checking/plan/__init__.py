@@ -5,6 +5,7 @@
 - `larger_instances` and `lifted_bounds` say which constants may be raised, and how far.
 - `small_searches` spares a small instance its compilation.
 - `further_instances` continues the plan for `diff` and `prove`, beyond what a spec claims.
-- `simulation`, `network_recheck` and `wide_walks` are stages. `diff`, `mutate` and `prove` use them too.
+- `cluster_stages`, `larger_searches` and `walk_stage` choose the instances of each stage.
+- `simulation`, `network_recheck` and `wide_walks` check them. `diff`, `mutate` and `prove` use these too.
 - `recheck` collects their outcomes, and `background` starts a stage early, on another core.
 """

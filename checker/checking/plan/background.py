@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from multiprocessing.connection import Connection
 
 T = TypeVar("T")
+Arguments = tuple[Any, ...]
 
 owns_process: ContextVar[bool] = ContextVar("owns_process", default=False)
 """True if this process runs nothing but the check. A fork of any other program could inherit a lock that is held."""
@@ -56,7 +57,7 @@ POLL_S = 0.1
 @define(eq=False)
 class _Job:
     stage: Callable[..., Any]
-    arguments: tuple[Any, ...]
+    arguments: Arguments
     guesses: Snapshot
     pid: int = 0
     connection: Connection | None = None
@@ -71,7 +72,7 @@ class Stop:
 
     def __init__(self, stopped: Callable[[], bool] | None) -> None:
         self._stopped = stopped
-        self.preempts: Callable[[], bool] = bool
+        self.preempts: Callable[[], bool] = lambda: False
 
     def __call__(self) -> bool:
         """True if the current search should end."""
@@ -135,7 +136,7 @@ class Background:
         try:
             yield
         finally:
-            stop.preempts = bool
+            stop.preempts = lambda: False
 
     def take(self, stage: Callable[..., T], *arguments: Any) -> T:
         """Return the outcome of a stage."""
@@ -151,17 +152,15 @@ class Background:
         finally:
             self._end(job)
 
-    def cancel(self, stage: Callable[..., object], *, but: tuple[Any, ...] | None = None) -> None:
-        """Forget the calls of a stage, `but` for the one with these arguments, and kill their processes."""
-        for job in [each for each in self._jobs if each.stage is stage and each.arguments != but]:
-            self._end(job)
+    def cancel(
+        self, stage: Callable[..., object], *, only: Arguments | None = None, but: Arguments | None = None
+    ) -> None:
+        """Forget the calls of a stage, and kill their processes. `only` and `but` select calls by their arguments."""
+        for job in list(self._jobs):
+            if job.stage == stage and job.arguments != but and (only is None or job.arguments == only):
+                self._end(job)
 
-    def drop(self, stage: Callable[..., object], *arguments: Any) -> None:
-        """Forget one call that has turned out to be needless."""
-        while (job := self._find(stage, arguments)) is not None:
-            self._end(job)
-
-    def _find(self, stage: Callable[..., object], arguments: tuple[Any, ...]) -> _Job | None:
+    def _find(self, stage: Callable[..., object], arguments: Arguments) -> _Job | None:
         return next((job for job in self._jobs if (job.stage, job.arguments) == (stage, arguments)), None)
 
     def _end(self, job: _Job) -> None:

@@ -136,7 +136,7 @@ class LargerSystems:
                 attempt = self._try(instance, left := names[:])
                 shared[instance.series] |= {*names} - {*left}
                 instance.states = attempt.states if attempt and attempt.outcome == "holds" else None
-                self._background.drop(self._count_states, instance, names)
+                self._background.cancel(self._count_states, only=(instance, names))
 
     def _count_states(
         self, check: Check, instance: PlannedInstance, names: list[str]

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from checker.checking import native_search
-from checker.checking.plan import larger_bounds
+from checker.checking.plan import larger_searches
 from checker.cli.app import group
 from checker.lang.errors import CallError
 from checker.report.difference_report import DifferenceReport
@@ -101,8 +101,8 @@ def test_the_old_version_is_not_searched_as_deep_as_a_walk(tmp_path, monkeypatch
         raise CallError("native/no-compiler", "there is no compiler")
 
     monkeypatch.setattr(native_search, "search_by_native_code", refuse)
-    monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
-    monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
+    monkeypatch.setattr(larger_searches, "MIN_STATES", 0)
+    monkeypatch.setattr(larger_searches, "MULTIPLE", 0)
     monkeypatch.setattr(compared_properties, "MAX_STATES", 12)
     (tmp_path / "old.py").write_text(TICKETS.replace(SERVES, old_guard))
     (tmp_path / "new.py").write_text(TICKETS.replace(SERVES, "if s.served >= s.given and s.given < 5:"))
