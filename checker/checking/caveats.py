@@ -37,6 +37,22 @@ NO_SOMETIMES = (
     "no `sometimes` property was checked, so nothing shows that the model does anything of interest."
 )
 
+_IMPORTED_ID = (
+    "is drawn on import, so all processes have the same value. Real interpreters would each draw their own. "
+    "Draw it inside the process."
+)
+_IMPORTED_TIME = (
+    "is read from the real clock on import, and the processes have a virtual one. Read it inside the process."
+)
+_IMPORTED_ORDER = (
+    "has the order that a set had on import, and another interpreter may choose another. Use sorted(...)."
+)
+
+
+def add_warnings(result: Result, *warnings: Diagnostic) -> Result:
+    """Return a result with further warnings. Its notes list them too."""
+    return evolve(result, notes=(*result.notes, *warnings), warnings=(*result.warnings, *warnings))
+
 
 def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
     """Return the warnings about the functions of a spec. Raises SpecError for definite errors."""
@@ -53,21 +69,20 @@ def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
 
 
 def _warn_of_drawn_values(declaration: Declaration) -> Iterator[Diagnostic]:
+    """Warn of values that were fixed on import, where real processes would see other ones."""
     cls, tabulation = _written_class(declaration), cast(Any, declaration.tabulation)
     instances = ProcessView(declaration).instances
-    shared = "is drawn on import, so all processes have the same value. Real interpreters would each draw their own."
-    real = "is read from the real clock on import, and the processes have a virtual one."
-    reasons = {
-        ID: (len(instances) > 1 or any(each.process.restart for each in instances))
-        and f"{shared} Draw it inside the process.",
-        TIME: has_blocking_process(cls) and f"{real} Read it inside the process.",
-        DEADLINE: bool(instances) and f"{real} Read it inside the process.",
-        ORDER: "has the order that a set had on import, and another interpreter may choose another. Use sorted(...).",
-    }
+    reasons = {ORDER: _IMPORTED_ORDER}
+    if len(instances) > 1 or any(each.process.restart for each in instances):
+        reasons[ID] = _IMPORTED_ID
+    if has_blocking_process(cls):
+        reasons[TIME] = _IMPORTED_TIME
+    if instances:
+        reasons[DEADLINE] = _IMPORTED_TIME
     facts = tabulation.tables.context.facts.tracked if tabulation else ()
     for name, kind, at in find_drawn_values(list_roots(cls, facts)):
-        if reason := reasons[kind]:
-            yield Diagnostic(WarningCode.MODEL_LIMIT, f"{format_place(at)}: `{name}` {reason}", at)
+        if kind in reasons:
+            yield Diagnostic(WarningCode.MODEL_LIMIT, f"{format_place(at)}: `{name}` {reasons[kind]}", at)
 
 
 def with_packages(result: Result, model: Model[Any] | Declaration) -> Result:
@@ -154,23 +169,25 @@ def search_warnings(
 def _warn_of_failed_guards(
     exploration: Exploration, results: Sequence[PropertyResult], declaration: Declaration
 ) -> Iterator[Diagnostic]:
-    """A refinement cannot judge a step beyond the bounds of both models. Larger bounds usually bring it within them,
+    """A refinement cannot check a step beyond the bounds of both models. Larger bounds usually bring it within them,
     but not if the action's own guard moves with the bound.
     """
     names = [prop.name for prop in results if prop.kind == "refinement" and prop.holds]
+    if not names:
+        return
     functions = {action.name: as_written(action.function) for action in declaration.actions}
-    for bound in exploration.bounds if names else ():
+    for bound in exploration.bounds:
         function = functions.get(bound.first.partition("(")[0])
-        read = names_in(function.__code__) if isfunction(function) else ()
+        if not isfunction(function):
+            continue
+        read = names_in(function.__code__)
         words = re.findall(r"\w+", bound.bound.removeprefix(bound.path))
         if name := next((x.name for x in declaration.constants if x.name in read and x.name in words), None):
             text = (
                 f"`{names[0]}` may not have been checked on {bound.first}, which reads `{name}` and still exceeds "
                 f"`{bound.bound}`. The abstract model may have no such state. Correct the guard, or widen the type."
             )
-            yield Diagnostic(
-                WarningCode.MODEL_LIMIT, text, source.at_function(functions[bound.first.partition("(")[0]])
-            )
+            yield Diagnostic(WarningCode.MODEL_LIMIT, text, source.at_function(function))
 
 
 def proof_warnings(declaration: Declaration, result: Result) -> list[Diagnostic]:
@@ -200,8 +217,9 @@ def warn_of_guess(path: str, declaration: Declaration) -> Diagnostic:
         text = f"{path} was cut off. {why}, so later iterations were not checked. A larger --max-states raises the bound."
         return Diagnostic(WarningCode.GUESSED_BOUND, text)
     described = ProcessView(declaration).describe_path(path)
+    subject = f"`{path}`" if described == path else described
     text = (
-        f"{f'`{path}`' if described == path else described} outgrows its guessed bound. "
+        f"{subject} outgrows its guessed bound. "
         "The behaviours beyond that bound were not checked. If it grows forever, bound it yourself with Between, "
         "MaxLen, Capacity or a @boundary; if not, check with a larger --max-states."
     )
@@ -271,5 +289,4 @@ def flag_unexpected_pass(result: Result, model: Model[Any] | Declaration) -> Res
         f"{marked}, but no property is violated. Its bug may need larger constants, or a property that detects it; if "
         "it is correct, change the docstring."
     )
-    (warning,) = locate([Diagnostic(WarningCode.BROKEN_VARIANT_PASSED, text)], result.places)
-    return evolve(result, notes=(*result.notes, warning), warnings=(*result.warnings, warning))
+    return add_warnings(result, *locate([Diagnostic(WarningCode.BROKEN_VARIANT_PASSED, text)], result.places))

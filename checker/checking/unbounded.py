@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.checking.caveats import lint_warnings, warn_of_unreached
+from checker.checking.caveats import add_warnings, lint_warnings, warn_of_unreached
 from checker.checking.exactness import check_exactness
 from checker.checking.one_check import list_order_warnings, run_check, select_checkable
 from checker.checking.plan.larger_instances import raise_bounds
@@ -340,8 +340,7 @@ def _reads_crashes(declaration: Declaration) -> bool:
 
 
 def _add_warning(result: Result, text: str) -> Result:
-    warning = Diagnostic(WarningCode.BOUNDED_NETWORK, text)
-    return evolve(result, notes=(*result.notes, warning), warnings=(*result.warnings, warning))
+    return add_warnings(result, Diagnostic(WarningCode.BOUNDED_NETWORK, text))
 
 
 def _format_names(names: Iterable[str]) -> str:

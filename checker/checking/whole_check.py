@@ -9,7 +9,7 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.checking.caveats import flag_unexpected_pass
+from checker.checking.caveats import add_warnings, flag_unexpected_pass
 from checker.checking.one_check import run_check
 from checker.checking.plan.larger_bounds import check_by_plan
 from checker.checking.plan.larger_instances import list_free, require_valid_claims
@@ -32,11 +32,10 @@ def check_with_recheck(
     """Check a model. `checker.api.check` documents the arguments and the errors."""
     if isinstance(model, Model):
         require_valid_claims(model)
-        if (
-            _has_default_capacity(model, larger_bounds)
-            and (roomier := make_room_to_start(model)) is not model
-        ):
-            model, larger_bounds = roomier, list_free(model, larger_bounds)
+        if "max_in_flight" in list_free(model, larger_bounds or True):  # the user has not chosen it
+            roomier = make_room_to_start(model)
+            if roomier is not model:
+                model, larger_bounds = roomier, list_free(model, larger_bounds)
     goals, options = _select_goals(model, options)
     if goals and options.properties is not None:
         larger_bounds = larger_bounds or True  # only the recheck can check a goal that was asked for
@@ -53,15 +52,16 @@ def check_with_recheck(
 def _warn_of_skipped_goals(result: Result, goals: Collection[str]) -> Result:
     """Add a warning to a pass if the simulator has not run, or was interrupted."""
     checked = {prop.name for prop in (*result.properties, *result.goals)}
-    if not result.holds or not (skipped := [name for name in goals if name not in checked]):
+    skipped = [name for name in goals if name not in checked]
+    if not result.holds or not skipped:
         return result
+    names = ", ".join(f"`{name}`" for name in skipped)
+    subject = f"the goal {names} was" if len(skipped) == 1 else f"the goals {names} were"
     text = (
-        f"the {'goals' if skipped[1:] else 'goal'} {', '.join(f'`{name}`' for name in skipped)} "
-        f"{'were' if skipped[1:] else 'was'} not checked. Only the recheck does that, and it did not finish or did not "
-        "run. In Python, pass larger_bounds=True. To skip goals, use --no-temporal (temporal=False)."
+        f"{subject} not checked. Only the recheck does that, and it did not finish or did not run. Leave out "
+        "--no-larger-bounds (in Python, pass larger_bounds=True). To skip goals, use --no-temporal (temporal=False)."
     )
-    warning = Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=skipped[0])
-    return evolve(result, notes=(*result.notes, warning), warnings=(*result.warnings, warning))
+    return add_warnings(result, Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=skipped[0]))
 
 
 def _select_goals(
@@ -90,7 +90,3 @@ def _check_bounded(
 
         build_engine_ahead()
     return check_by_plan(model, options, larger_bounds, goals, before_recheck)
-
-
-def _has_default_capacity(model: Model[Any], larger_bounds: bool | Collection[str]) -> bool:
-    return "max_in_flight" in list_free(model, larger_bounds or True)

@@ -15,6 +15,7 @@ from collections.abc import Callable
 
 from attrs import evolve
 
+from checker.checking.caveats import add_warnings
 from checker.checking.engines import is_native_obstacle
 from checker.engine.search.budget import Meter
 from checker.engine.search.options import CheckOptions
@@ -78,24 +79,18 @@ def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options
         first = search_with_widening(search, start_meter, options, BLOCKING_STATES)
     finally:
         skipped_pauses.reset(token)
-    kinds = {
-        prop.kind
-        for prop in first.properties
-        if not prop.holds and (prop in first.violated or not first.violated)
-    }
-    if (
-        not skipped
-        or first.stopped
-        or (kinds & {"always", "step"} and first.violated and not options.keep_going)
-    ):
+    failed = first.violated or [prop for prop in first.properties if not prop.holds]
+    kinds = {prop.kind for prop in failed}
+    is_unsafe = any(prop.kind in ("always", "step") for prop in first.violated)
+    if not skipped or first.stopped or (is_unsafe and not options.keep_going):
         return first
     limit = max(PAUSE_STATES, MULTIPLE * (first.states.distinct if first.states else 0))
     is_optional = kinds <= {"deadlock"} and start_meter().budget.max_states is None
 
     def search_paused(start: Callable[[], Meter]) -> Result:
-        return search(
-            (lambda: start().with_state_limit(limit)) if is_optional and not cap_level.get() else start
-        )
+        if is_optional and not cap_level.get():
+            return search(lambda: start().with_state_limit(limit))
+        return search(start)
 
     second = search_with_widening(search_paused, start_meter, options, BLOCKING_STATES)
     if second.holds or second.violated or not kinds <= {"deadlock"}:
@@ -104,21 +99,15 @@ def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options
         f"only the behaviours without a pause of the clock were covered. The search with pauses was abandoned"
         f"{_describe_progress(second)}; a larger --max-states lets it go on."
     )
-    warning = Diagnostic(WarningCode.MODEL_LIMIT, text)
-    return evolve(
-        first,
-        seconds=start_meter().seconds,
-        notes=(*first.notes, warning),
-        warnings=(*first.warnings, warning),
+    return add_warnings(
+        evolve(first, seconds=start_meter().seconds), Diagnostic(WarningCode.MODEL_LIMIT, text)
     )
 
 
 def _describe_progress(result: Result | None) -> str:
-    return (
-        f" after {result.states.distinct:,} states, at depth {result.states.depth}"
-        if result is not None and result.states and result.states.distinct
-        else ""
-    )
+    if result is None or not result.states or not result.states.distinct:
+        return ""
+    return f" after {result.states.distinct:,} states, at depth {result.states.depth}"
 
 
 def _search_within_budget(

@@ -154,7 +154,9 @@ def test_a_proof_for_any_size_names_what_it_keeps(name, changes, code, text, tmp
 
 def test_a_goal_that_the_api_skips_is_a_warning():
     model = Epochs()
-    assert WarningCode.GOAL_NOT_CHECKED in {warning.code for warning in check(model).warnings}
+    (warning,) = (each for each in check(model).warnings if each.code is WarningCode.GOAL_NOT_CHECKED)
+    assert "--no-larger-bounds" in warning
+    assert "larger_bounds=True" in warning
     assert WarningCode.GOAL_NOT_CHECKED not in {
         warning.code for warning in check(model, temporal=False).warnings
     }
