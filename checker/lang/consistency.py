@@ -6,7 +6,6 @@ Each becomes an invariant of the recorded operations (`checker.lang.operations`)
 from __future__ import annotations
 
 import dataclasses
-import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from inspect import isfunction
@@ -194,10 +193,10 @@ def _declare_fields(record: type[Any], cls: type[Any]) -> Sequence[str]:
         if not (name[:2] == "__" or hasattr(x, "__get__") or name in known)
     }
     if "__init__" in values and not known:
-        for name in (name for name, value in fields.items() if is_mutable_value(value)):
-            raise _refuse(
-                cls, f"all instances of `{cls.__name__}` would share `{name}`", "Assign it in `__init__`."
-            )
+        for name, value in fields.items():
+            if is_mutable_value(value):
+                what = f"all instances of `{cls.__name__}` would share `{name}`"
+                raise _refuse(cls, what, "Assign it in `__init__`.")
     else:
         hints = {name: hint for base in reversed(cls.__mro__) for name, hint in own_annotations(base).items()}
         for name, value in fields.items():
@@ -223,7 +222,6 @@ def without_consistency_models(model: Any) -> Any:
 
 # -- the generated methods --
 
-_serial = itertools.count(1)
 _GENERATED, _REMOVED = "__quorate_monitor__", "__quorate_unanswered__"
 
 
@@ -286,10 +284,7 @@ def _execute(text: str, owner: type[Any], at: Location | None, **values: Any) ->
         **values,
         "__name__": owner.__module__,
     }
-    file = f"<nodes consistency {next(_serial)}>"
-    source.register_generated(file, text, [at or source.at_class(owner)] * (text.count("\n") + 1))
-    exec(compile(text, file, "exec", dont_inherit=True), scope)  # noqa: S102 - names of fields and methods
-    return scope
+    return source.run_generated("nodes consistency", text, at or source.at_class(owner), scope)
 
 
 def _define(cls: type[Any], name: str, text: str, **values: Any) -> dict[str, Callable[..., Any]]:

@@ -15,7 +15,6 @@ pure handlers of a `NodeProtocol`.
 from __future__ import annotations
 
 import dataclasses
-import itertools
 from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from copy import deepcopy
@@ -56,7 +55,6 @@ ROLES = "_roles"
 MAX_ROLES = 8
 
 _DECLARED, _COUNTDOWNS = "__quorate_declared__", "__quorate_countdowns__"
-_serial = itertools.count(1)
 
 
 class NodeId(Sort, label="n"):
@@ -269,19 +267,12 @@ def _declare_countdowns(cls: type[BaseNode]) -> None:
     set_annotations(cls, own_annotations(cls) | dict.fromkeys(new.values(), int | None))
     cls.__quorate_countdowns__ = countdowns = inherited | new
     if countdowns and not any(name == "ticks_left" and not _is_generated(method) for name, method in methods):
-        lines = [
-            f"    if timer == {name!r}:\n        return self.{field}" for name, field in countdowns.items()
-        ]
-        text = "\n".join(
-            [
-                "def ticks_left(self, timer):",
-                *lines,
-                "    raise ValueError(f'there is no timer {timer!r} with a duration')\n",
-            ]
-        )
-        file, scope = f"<nodes countdowns {next(_serial)}>", {"__name__": cls.__module__}
-        source.register_generated(file, text, [source.at_class(cls)] * text.count("\n"))
-        exec(compile(text, file, "exec", dont_inherit=True), scope)  # noqa: S102 - names of fields and timers
+        lines = ["def ticks_left(self, timer):"]
+        for name, field in countdowns.items():
+            lines += [f"    if timer == {name!r}:", f"        return self.{field}"]
+        lines.append("    raise ValueError(f'there is no timer {timer!r} with a duration')\n")
+        scope = {"__name__": cls.__module__}
+        source.run_generated("nodes countdowns", "\n".join(lines), source.at_class(cls), scope)
         type.__setattr__(cls, "ticks_left", scope["ticks_left"])
 
 
@@ -316,7 +307,8 @@ def _declare_fields(cls: type[BaseNode]) -> None:
     for name, (hint, value) in (declared | own).items():
         marks, at = getattr(hint, "__metadata__", ()), partial(source.at_field, cls, name)
         if ClassVar in (hint, get_origin(hint)) or IS_ORDERING in marks or name == ROLES:
-            fields |= {name: hint} if name in own else {}
+            if name in own:
+                fields[name] = hint
         elif value is dataclasses.MISSING:
             raise node_error(f"`{name}` has no first value", f"Write {name}: ... = ...", at())
         elif IS_CONSTANT in marks or BoundsSearch() in marks:

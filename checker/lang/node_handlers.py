@@ -205,14 +205,9 @@ class _Generator:
         if self._history not in (None, *(type_arguments(base, Cluster)[H] for base in self._bases)):
             body += ["def begin_history(self):", f"    return {self._name(self._history)}()"]
         text = "\n".join(["class System(*bases):", *_indented(body), ""])
-        file = f"<nodes {next(_serial)}>"
-        source.register_generated(file, text, [source.at_class(self._parts[0].state)] * text.count("\n"))
-        generated: type[Any] = records.frozen(self._execute(text, file)["System"])
+        source.run_generated("nodes", text, source.at_class(self._parts[0].state), self._scope)
+        generated: type[Any] = records.frozen(self._scope["System"])
         return generated
-
-    def _execute(self, text: str, file: str) -> dict[str, Any]:
-        exec(compile(text, file, "exec", dont_inherit=True), self._scope)  # noqa: S102 - names of fields and methods
-        return self._scope
 
     def _declare_constants(self, requests: Sequence[type[Any]]) -> Iterator[str]:
         sampled = list(unbounded_fields(requests))
@@ -276,8 +271,10 @@ class _Generator:
         text = "\n".join([f"class {code.__name__}({self._name(code)}):", *_indented(body), ""])
         source.register_text(file := f"<running {next(_serial)}>", text)
         before = self._scope.get(code.__name__)
-        running: type[Any] = self._execute(text, file).pop(code.__name__)
-        self._scope.update({code.__name__: before} if before else {})
+        exec(compile(text, file, "exec", dont_inherit=True), self._scope)  # noqa: S102 - names of fields and methods
+        running: type[Any] = self._scope.pop(code.__name__)
+        if before:
+            self._scope[code.__name__] = before
         return running
 
     def _handler(self, name: str, parameters: str, kind: EventKind | None) -> Iterator[str]:
@@ -294,7 +291,8 @@ class _Generator:
             yield f"running = Running{index}(me=me, nodes=nodes, peers=nodes - {{me}}, _effects=[], {_keywords(values)})"
             if kind == "message":  # a sender checks that its own version has a handler
                 is_handled = self._is_instance("message", handled_types(part.code, "message"))
-                yield from _guarded(f"not {is_handled}", ["return None"]) if part.may_be_mixed else ()
+                if part.may_be_mixed:
+                    yield from _guarded(f"not {is_handled}", ["return None"])
             if kind == "timer" and part.code.__quorate_countdowns__:
                 yield "running._set_countdown(timer, None)"
             yield from calls

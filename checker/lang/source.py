@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 import inspect
 import io
+import itertools
 import linecache
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
@@ -28,6 +29,7 @@ N = TypeVar("N", bound=ast.AST)
 _BODIES = ("body", "handlers", "orelse", "finalbody", "cases")
 """The attributes in which a syntax node holds statements."""
 
+_serial = itertools.count(1)
 _origins: dict[str, Sequence[Location | None]] = {}
 _texts: dict[str, str] = {}
 """The source that has no file. `linecache` only has a copy, because any code may clear it."""
@@ -62,6 +64,14 @@ def register_generated(file: str, text: str, origins: Sequence[Location | None])
     register_text(file, text)
     nearest = next(filter(None, origins), None)
     _origins[file] = [nearest := at or nearest for at in origins]
+
+
+def run_generated(label: str, text: str, at: Location | None, scope: dict[str, Any]) -> dict[str, Any]:
+    """Run generated definitions as if they were written at one location. Return `scope`, their globals."""
+    file = f"<{label} {next(_serial)}>"
+    register_generated(file, text, [at])
+    exec(compile(text, file, "exec", dont_inherit=True), scope)  # noqa: S102 - names of fields and methods
+    return scope
 
 
 def is_generated(file: str) -> bool:
