@@ -134,8 +134,8 @@ def _run_check(
     _configure(program, scenario)
     solution = Table(program)
     with closing(LabNodes(scenario.lab, solution)) as nodes:
-        system = build_system(Table(nodes), [scenario.lab])
-        system.format_message = cache(partial(_format_message, program, scenario.lab))
+        format_message = cache(partial(_format_message, program, scenario.lab))
+        system = build_system(Table(nodes), [scenario.lab], format_message=format_message)
         runner = Runner(
             system, Meter(Budget()), shortening=SHORTENING_ROWS // (8 if scenario.hidden else 1), audits=False
         )

@@ -391,8 +391,8 @@ class Runner:
 
     def confirm(self, violation: Player) -> Player:
         """Replay a violation on fresh nodes. Raises CallError, with the adapter's fault, if it does not occur."""
-        system = System(Table(self.system.table.implementation, merging=False), self.system.monitor)
-        system.format_message = self.system.format_message
+        table = Table(self.system.table.implementation, merging=False)
+        system = System(table, self.system.monitor, self.system.format_message)
         stall = violation.stall
         fresh = Player(system).play(violation.taken)
         is_same = [move[:2] for move in fresh.taken] == [move[:2] for move in violation.taken]

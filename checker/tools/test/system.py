@@ -30,11 +30,12 @@ class Effect(NamedTuple):
 class System:
     """A table and a monitor. `steps` holds the steps that a search or a player has tried, by local state and event."""
 
-    def __init__(self, table: Table, monitor: Monitor) -> None:
-        self.table, self.monitor = table, monitor
+    def __init__(
+        self, table: Table, monitor: Monitor, format_message: Callable[[Any], str] = format_fields
+    ) -> None:
+        self.table, self.monitor, self.format_message = table, monitor, format_message
         self.manifest, self.nodes = table.implementation.manifest, table.implementation.nodes
         self.names = monitor.family.names
-        self.format_message: Callable[[Any], str] = format_fields
         self.events: Numbering[Event | Start] = Numbering()
         self.usages = Numbering(Usage())
         self.steps: dict[tuple[int, int], Effect | None] = {}
@@ -139,9 +140,14 @@ class System:
 
 
 def build_system(
-    table: Table, owners: Sequence[object] = (), names: Sequence[str] = (), skipped: Sequence[str] = ()
+    table: Table,
+    owners: Sequence[object] = (),
+    names: Sequence[str] = (),
+    skipped: Sequence[str] = (),
+    *,
+    format_message: Callable[[Any], str] = format_fields,
 ) -> System:
-    """Return the system of a table. The other arguments are those of `Monitor`."""
+    """Return the system of a table. `owners`, `names` and `skipped` are the arguments of `Monitor`."""
     manifest, booted = table.implementation.manifest, [table.states[local] for local in table.booted]
     for state in booted:
         if (raised := state.transition.raised) and state.transition.view is None and manifest.family:
@@ -151,6 +157,5 @@ def build_system(
                 notes=[raised.stack] if raised.stack else [],
                 instead="Fix the adapter or its options. Only an exception in the handler of an event is a finding.",
             )
-    return System(
-        table, Monitor(manifest, [state.transition.view for state in booted], owners, names, skipped)
-    )
+    monitor = Monitor(manifest, [state.transition.view for state in booted], owners, names, skipped)
+    return System(table, monitor, format_message)
