@@ -67,7 +67,9 @@ def check_exactness(
 
 def reject_approximations(declaration: Declaration, limits: Iterable[Diagnostic]) -> None:
     """Raise an obstacle if `check_exactness` has warned that the lowered processes only approximate the coroutines."""
-    for limit in limits if lowering_of(declaration.model) else ():
+    if not lowering_of(declaration.model):
+        return
+    for limit in limits:
         if limit.code is WarningCode.MODEL_LIMIT:
             raise SpecError("process/inexact", "the translation may differ from the coroutine", at=limit.at)
 

@@ -53,8 +53,10 @@ def list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnost
 
 def list_replacements(tables: Tables, *, as_notes: bool) -> Iterator[Diagnostic]:
     """Name the functions that were replaced. Sampling is a warning, unless there is no pass to qualify."""
-    groups, (pauses, seconds) = defaultdict(list), tables.context.pauses
-    pauses *= tables.context.skipped_pauses is None
+    pauses, seconds = tables.context.pauses
+    if tables.context.skipped_pauses is not None:
+        pauses = 0
+    groups = defaultdict(list)
     for name, how in tables.context.replaced.items():
         groups[how].append(f"`{name}`")
     texts = {
@@ -99,25 +101,29 @@ def list_warnings(tabulation: Tabulation, exploration: Exploration) -> Iterator[
     for path, fault in context.layout.misfits.items():
         text = f"`{path}` is declared as `{fault.expected}`, but holds a `{fault.value.__name__}`."
         yield Diagnostic(WarningCode.SUSPICIOUS_CODE, text)
-    yield from _check_labels(tables) if exploration.complete else ()
+    if exploration.complete:
+        yield from _check_labels(tables)
     yield from _check_identity_tests(tables)
-    for number, budget in enumerate(tables.budgets) if exploration.complete else ():
-        if budget.limit and budget.mark.targets and number not in mover.used:
-            text = f"`{budget.name}` injects no fault. No step fits {', '.join(budget.mark.targets)}."
-            yield Diagnostic(
-                WarningCode.FAULT_NOT_INJECTED, text, source.at_field(type(context.model), budget.name)
-            )
+    if exploration.complete:
+        for number, budget in enumerate(tables.budgets):
+            if budget.limit and budget.mark.targets and number not in mover.used:
+                text = f"`{budget.name}` injects no fault. No step fits {', '.join(budget.mark.targets)}."
+                yield Diagnostic(
+                    WarningCode.FAULT_NOT_INJECTED, text, source.at_field(type(context.model), budget.name)
+                )
     marks = {type(budget.mark) for budget in tables.budgets if budget.limit}
     advice = "declare the constant `timeouts: int = 1`"
     unexpired = [at for at, has_passed in mover.deadlines.items() if not has_passed]
     for at in unexpired:
         text = f"the timeout{f' at {format_place(at)}' if at else ''} expires only if all processes are blocked. No fault is aimed at it; {advice}."
         yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
-    yield from _check_handlers(tables) if mover.calls and not unexpired else ()
+    if mover.calls and not unexpired:
+        yield from _check_handlers(tables)
     restartable = dict.fromkeys(instance.process for instance in tables.instances if instance.restart)
-    for name in restartable if Crashes not in marks else ():
-        text = f"`{name}` never restarts. No process crashes; declare the constant `crashes: int = 1`."
-        yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
+    if Crashes not in marks:
+        for name in restartable:
+            text = f"`{name}` never restarts. No process crashes; declare the constant `crashes: int = 1`."
+            yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
 
 
 def _check_identity_tests(tables: Tables) -> Iterator[Diagnostic]:
@@ -199,11 +205,13 @@ def _check_services(tables: Tables) -> Iterator[Diagnostic]:
         first = next(iter(values.values()), None)
         if first is None or layout.names[index] in layout.live:
             continue
-        for value in values.values() if read_ttls(index, first) else ():
-            expiring |= {path: None for path, ttls in read_ttls(index, value).items() if ttls}
-        for value in values.values() if _list_services(tables, index, first, CLOCK) else ():
-            clocks = _list_services(tables, index, value, CLOCK)
-            stopped |= {path: None for path, each in clocks.items() if each.now >= each.horizon}
+        if read_ttls(index, first):
+            for value in values.values():
+                expiring |= {path: None for path, ttls in read_ttls(index, value).items() if ttls}
+        if _list_services(tables, index, first, CLOCK):
+            for value in values.values():
+                clocks = _list_services(tables, index, value, CLOCK)
+                stopped |= {path: None for path, each in clocks.items() if each.now >= each.horizon}
     for index, before, after in tables.action_writes:
         if expiring and index < layout.clock:
             left = read_ttls(index, after)

@@ -66,7 +66,8 @@ def search_tables(task: Task) -> Explored:
     finally:
         tabulation.tables.context.poll = lambda: None
     has_failed = bool(exploration.violations) and not exploration.complete
-    warnings += () if has_failed else dict.fromkeys(list_warnings(tabulation, exploration))
+    if not has_failed:
+        warnings += dict.fromkeys(list_warnings(tabulation, exploration))
     notes = list(list_notes(tabulation, has_failed=has_failed))
     if has_failed:  # the limits of a pass do not matter
         return Explored(

@@ -87,7 +87,8 @@ def explore_with_time_limits(task: Task) -> Explored:
     warnings: list[Diagnostic] = []
     try:
         sample = _sample(clocks, taken)
-        warnings += _check_expiry(clocks, sample) if has_ttls else ()
+        if has_ttls:
+            warnings += _check_expiry(clocks, sample)
         if has_clocks:
             bounds, spans = _find_horizons(clocks, sample)
             warnings += _check_deadlines(clocks, sample, spans)
@@ -108,7 +109,8 @@ def explore_with_time_limits(task: Task) -> Explored:
             warnings.append(Diagnostic(WarningCode.CLOCK_HORIZON, text))
     except OutOfBudget as spent:
         text = f"it was not checked whether every deadline can pass. The run stopped first ({spent.reason})."
-        warnings += [] if exploration.stopped else [Diagnostic(WarningCode.MODEL_LIMIT, text)]
+        if not exploration.stopped:
+            warnings.append(Diagnostic(WarningCode.MODEL_LIMIT, text))
     exploration = evolve(exploration, bounds=(*exploration.bounds, *bounds))
     return evolve(explored, exploration=exploration, warnings=(*explored.warnings, *warnings))
 

@@ -118,7 +118,8 @@ def fit_bounds(declaration: Declaration, declared: Model[Any], state: Any) -> Mo
 
         if bounds.get(name, low) != low:
             least = low if fits(low) else bisect_left(range(bounds[name]), True, low + 1, key=fits)
-            bounds[name] = min(bounds[name], least + (least > low and name != IN_FLIGHT))
+            room = 1 if least > low and name != IN_FLIGHT else 0
+            bounds[name] = min(bounds[name], least + room)
     return set_bounds(declared, bounds)
 
 

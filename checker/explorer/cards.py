@@ -45,10 +45,8 @@ class Cards:
         members = self._list_members(state, service_fields)
         cards = {member: self._build_card(member, state) for member in members}
         all_cards = self._add_processes(list(cards.values()), state, before)
-        state, before = (
-            self.processes.visible(state),
-            None if before is None else self.processes.visible(before),
-        )
+        state = self.processes.visible(state)
+        before = None if before is None else self.processes.visible(before)
         shared = []
         for name, kind in self.state_type.fields:
             value, old = getattr(state, name), None if before is None else getattr(before, name)

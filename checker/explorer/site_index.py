@@ -14,6 +14,7 @@ from attrs import frozen
 from checker.explorer.explorer import Explorer
 from checker.explorer.pictures import build_picture
 from checker.explorer.site_scripts import bundle
+from checker.lang.errors import counted
 from checker.library.discovery import Entry, find, library
 from checker.tools.replay.recorded import RecordedTrace
 
@@ -139,7 +140,7 @@ def _render_spec(entry: Entry, variants: list[Entry]) -> str:
     others = "".join(
         f"<li>{_render_link(variant)} <span>{_render_summary(variant)}</span></li>\n" for variant in variants
     )
-    count = f"{len(variants)} variant{'' if len(variants) == 1 else 's'}"
+    count = counted(len(variants), "variant")
     more = f"<details><summary>{count}</summary>\n<ul>\n{others}</ul></details>" if variants else ""
     return f'<li class="spec"><h3>{_render_link(entry)}</h3>\n<p>{_render_summary(entry)}</p>{more}</li>\n'
 

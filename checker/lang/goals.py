@@ -96,9 +96,10 @@ class Goal:
         ):
             instead = 'Write "majority", "all", a number of nodes, or lambda w, nodes: ...'
             raise SpecError("model/goal", f"a goal has connected={self.connected!r}", instead=instead)
-        for cls in (cls for cls in self.requests if not isinstance(cls, type)):
-            instead = "Name classes of requests, as in Goal.answers(Put, Get). A condition on the reply is `where=`."
-            raise SpecError("model/goal", f"a goal lists {cls!r}, which is not a class", instead=instead)
+        for cls in self.requests:
+            if not isinstance(cls, type):
+                instead = "Name classes of requests, as in Goal.answers(Put, Get). A condition on the reply is `where=`."
+                raise SpecError("model/goal", f"a goal lists {cls!r}, which is not a class", instead=instead)
 
     @property
     def makes_requests(self) -> bool:

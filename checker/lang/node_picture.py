@@ -133,8 +133,8 @@ def _get_marks(hint: Any) -> tuple[Any, ...]:
 def _list_choices(hint: Any) -> Sequence[Any]:
     options = members(strip_annotated(hint))
     if len(options) == 2 and NoneType in options:
-        choices = _list_choices(options[options[0] is NoneType])
-        return choices and [None, *choices]
+        choices = _list_choices(options[1] if options[0] is NoneType else options[0])
+        return [None, *choices] if choices else ()
     cls = _get_class(hint)
     return [*cls] if isinstance(cls, EnumType) else _get_arguments(hint) if cls is Literal else ()
 

@@ -156,7 +156,10 @@ class Runner:
                 running.set_timer(node, name, ticks)
 
         def cancel_timer(node: Any, name: str) -> None:
-            node._effects.append(cancelling[name]) if name in setting else running.cancel_timer(node, name)
+            if name in setting:
+                node._effects.append(cancelling[name])
+            else:
+                running.cancel_timer(node, name)
 
         return {method.__name__: method for method in (send, multicast, reply, set_timer, cancel_timer)}
 

@@ -104,7 +104,8 @@ def without_order(effects: Iterable[Any], *, fifo: bool) -> Hashable:
             case _:
                 channel = None
         numbered[effect, lengths[channel]] += 1
-        lengths[channel] += channel is not None
+        if channel is not None:
+            lengths[channel] += 1
     return frozenset(numbered.items())
 
 

@@ -155,11 +155,13 @@ def hints_in(hint: Any, owner: Any = None, name: str = "", seen: Any = ()) -> It
     cls = get_origin(hint) or hint
     if cls is Annotated:
         is_bounded = any(isinstance(mark, Between) for mark in hint.__metadata__)
-        yield from () if is_bounded else hints_in(hint.__origin__, owner, name, seen)
+        if not is_bounded:
+            yield from hints_in(hint.__origin__, owner, name, seen)
         return
     yield cls, owner, name
-    for part in () if cls is Literal else get_args(hint):
-        yield from hints_in(part, owner, name, seen)
+    if cls is not Literal:
+        for part in get_args(hint):
+            yield from hints_in(part, owner, name, seen)
     if is_record_class(cls) and cls not in seen:
         for field, part in field_hints(cls).items():
             yield from hints_in(part, cls, field, (*seen, cls))
@@ -275,7 +277,8 @@ def builder_of(cls: type[Any]) -> Callable[[Mapping[str, Any]], Any]:
 def rebuild(record: Any, cls: type[Any], changes: Mapping[str, Any]) -> Any:
     """Create a `cls` from the fields of `record` and from `changes`. Other fields get their defaults."""
     names = field_names(cls)
-    for name in changes.keys() - names:
-        raise TypeError(f"`{cls.__name__}` has no field `{name}`: {nearest(name, names)}")
+    for name in changes:
+        if name not in names:
+            raise TypeError(f"`{cls.__name__}` has no field `{name}`: {nearest(name, names)}")
     values = {name: getattr(record, name) for name in field_names(type(record))} | dict(changes)
     return build(cls, {name: values[name] if name in values else initial_value(cls, name) for name in names})

@@ -95,8 +95,9 @@ class Shared:
     def __init__(self, **values: Any) -> None:
         cls = type(self)
         fields = list(_shared_fields(cls))
-        for name in values.keys() - fields:
-            raise TypeError(f"`{cls.__name__}` has no field `{name}`: {nearest(name, fields)}")
+        for name in values:
+            if name not in fields:
+                raise TypeError(f"`{cls.__name__}` has no field `{name}`: {nearest(name, fields)}")
         for name in fields:
             setattr(self, name, values[name] if name in values else initial_value(cls, name))
 

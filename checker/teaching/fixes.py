@@ -199,12 +199,13 @@ def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) 
         result = _check(exercise, model, exercise.properties or None)
         violated = list(result.violated)
         # A search stops at its first violation. One of an invariant says the most, and may lie deeper.
-        for kinds in (("always", "step"), ("refinement",)) if violated else ():
-            names = [prop.name for prop in result.properties if prop.kind in kinds and not prop.holds]
-            if names and not any(prop.kind in kinds for prop in violated):
-                violated += _check(exercise, model, names).violated
-            if any(map(_is_safety, violated)):
-                break
+        if violated:
+            for kinds in (("always", "step"), ("refinement",)):
+                names = [prop.name for prop in result.properties if prop.kind in kinds and not prop.holds]
+                if names and not any(prop.kind in kinds for prop in violated):
+                    violated += _check(exercise, model, names).violated
+                if any(map(_is_safety, violated)):
+                    break
     except SpecError as error:
         return _describe_spec_error(error)
     if violated:

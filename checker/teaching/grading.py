@@ -198,7 +198,8 @@ def _parse_brackets(text: str) -> list[list[str]]:
             stack.append([""])
         elif char in ")]}" and len(stack) > 1:
             *items, last = stack.pop()
-            items += [last] if last else []
+            if last:
+                items.append(last)
             is_call = re.fullmatch(r"\w\(", stack[-1][-1][-2:])
             is_unordered = char == "}" or (is_call and all(re.match(r"\w+=", item) for item in items))
             stack[-1][-1] += ",".join(sorted(items) if is_unordered else items) + char

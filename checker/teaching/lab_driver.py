@@ -76,7 +76,7 @@ class Driver:
         if fixed_fields(cls):
             what = "a lab has no `Role` and no `Ordering`"
             raise node_error(what, "Derive from BaseNode, and use other fields.", source.at_class(cls))
-        for error in find_mistakes([cls], tuple(handled), node_classes):
+        if error := next(find_mistakes([cls], tuple(handled), node_classes), None):
             raise error
         for name in self._timers:
             if lab.timers is not None and name not in lab.timers:

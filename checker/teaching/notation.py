@@ -76,7 +76,8 @@ class _Reader:
         if [token.lower() for token in found] != [token.lower() for token in wanted]:
             return False
         self.position += len(wanted)
-        self.penalty += found != wanted
+        if found != wanted:
+            self.penalty += 1
         return True
 
     def choose(self, readers: Iterable[Callable[[], Hashable]]) -> Hashable:

@@ -36,7 +36,8 @@ def read_module_files(main: Path, loaded: Iterable[tuple[str, str | None]] = ())
             continue
         path = Path(os.path.abspath(file))
         is_package = path.name == "__init__.py"
-        root = main.parent if main.parent in path.parents else path.parents[module.count(".") + is_package]
+        depth = module.count(".") + (1 if is_package else 0)
+        root = main.parent if main.parent in path.parents else path.parents[depth]
         if (name := path.relative_to(root).as_posix()) in files:
             continue
         files[name] = path.read_bytes()

@@ -160,7 +160,9 @@ def _is_known_step(simulator: Simulator, text: str, states: Sequence[TraceState]
         steps = _label_steps(simulator, before.state)
         if _match_steps(text, steps, _normalise_loosely):
             return True
-        for _, step in steps if len(pending) < MAX_NEARBY_STATES else ():
+        if len(pending) >= MAX_NEARBY_STATES:
+            continue
+        for _, step in steps:
             with suppress(StepRefused):
                 if (after := simulator.take(before, step)).state not in seen:
                     seen.add(after.state)

@@ -91,7 +91,7 @@ class Wire:
             entries = [
                 [
                     self.encode(key),
-                    self._encode_part(key, item, view, view is not None and f"{path}[{show(key)}]"),
+                    self._encode_part(key, item, view, "" if view is None else f"{path}[{show(key)}]"),
                 ]
                 for key, item in pairs
             ]
@@ -116,7 +116,7 @@ class Wire:
             return ["list" if isinstance(value, list) else "tuple", [self.encode(item) for item in value]]
         raise WireError(f"a `{cls.__name__}` is not a value of the spec")
 
-    def _encode_part(self, key: Any, value: Any, view: View, path: Any) -> Any:
+    def _encode_part(self, key: Any, value: Any, view: View, path: str) -> Any:
         if view is None:
             return self.encode(value)
         return self.encode(value, view[key], path) if key in view else ["hidden", path]

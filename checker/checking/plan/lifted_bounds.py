@@ -48,7 +48,8 @@ def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]
     for name in names:
         value = getattr(model, name)
         if name == "requests":
-            uses |= {name: Use.REQUESTS} if value else {}
+            if value:
+                uses[name] = Use.REQUESTS
         elif (name in bounds or list_sorts(cls, name)) and (
             larger := raise_bounds(model, ((name, value + 1),))
         ):

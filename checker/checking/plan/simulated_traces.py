@@ -310,8 +310,10 @@ def replay(system: ReferenceSystem, trace: Trace, moves: list[Move]) -> None:
     source = next(action for action in declaration.initial if action.name == trace[0].action)
     pairs = zip(source.parameters, trace[0].arguments, strict=True)
     state = system.build_initial(source, tuple(freeze(parameter.type, value) for parameter, value in pairs))
-    moves += [] if state is None or system.fault(state, None) else [Move(state)]
-    for step in trace[1:] if moves else ():
+    if state is None or system.fault(state, None):
+        return
+    moves.append(Move(state))
+    for step in trace[1:]:
         index, before = system.action_names.index(step.action), moves[-1].state
         is_meant = partial(_are_equal, declaration.actions[index], step.arguments)
         arguments, state = next(system.transitions(index, before, is_meant), ((), None))

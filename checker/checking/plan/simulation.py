@@ -124,8 +124,9 @@ class Simulation:
         """Spend the budget, or return the first counterexample. Raises SpecError and OutOfBudget."""
         self._in_place = bool(self._names) and can_run_in_place(self._model)  # goals need whole states
         self._start()
-        for each in self._subjects if ignores_errors else ():
-            each.runs.ignore_errors()
+        if ignores_errors:
+            for each in self._subjects:
+                each.runs.ignore_errors()
         suspicion = IN_PLACE_SUSPICION if self._in_place else SUSPICION
         while active := [each for each in self._subjects if not each.is_done]:
             is_suspect = any(each.runs.broken or each.runs.error for each in active if each.setting.is_meant)

@@ -40,7 +40,8 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
     left = [prop for prop in recheck.properties if prop.name not in decided]
     names = [prop.name for prop in left if prop.kind != "sometimes"]
     smaller = None
-    for constants in _list_smaller(recheck.model) if names else ():
+    candidates = _list_smaller(recheck.model) if names else ()
+    for constants in candidates:
         if recheck.must_stop() or (result := _search(recheck, constants, names)) is None:
             continue
         if result.refuted:  # a deadlock, say, may come from the lower constants alone
@@ -66,7 +67,8 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
             recheck.warnings.append(_warn(names, smaller))
     elif smaller is not None and first.unfinished is not None:
         recheck.first = evolve(first, unfinished=evolve(first.unfinished, cheaper=()))
-    recheck.tried += [] if smaller is None else [smaller]
+    if smaller is not None:
+        recheck.tried.append(smaller)
 
 
 def warn_of_growth(recheck: Recheck) -> bool:

@@ -188,7 +188,7 @@ class _Finding:
     @restart_if_outgrown
     def _lowered(self, name: str) -> _Finding | None:
         """Return this finding with one bound lowered by one, or None if the violation needs its current value."""
-        constants = ((other, value - (other == name)) for other, value in self.larger)
+        constants = ((other, value - 1 if other == name else value) for other, value in self.larger)
         larger = tuple((other, value) for other, value in constants if value != getattr(self.model, other))
         if not larger or larger == self.larger:
             return None

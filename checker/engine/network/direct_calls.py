@@ -67,14 +67,14 @@ class DirectCalls:
         self._declaration, self._tripwire = declaration, _Tripwire()
         self._is_installed = self._sees_identities = False
         model = declaration.model
-        applies = (
+        can_call_directly = (
             declaration.plain
             and list_running_classes(type(model))
             and not declaration.guard.needs_sandbox
             and all(isinstance(value, int | str | None) for value in constants_of(model).values())
             and not any(isinstance(part, SeqType) and part.is_dict for part in all_parts(declaration.state))
         )
-        self._runners = Runners(model, converts=False) if applies else None
+        self._runners = Runners(model, converts=False) if can_call_directly else None
 
     @contextmanager
     def installed(self) -> Iterator[None]:

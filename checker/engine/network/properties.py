@@ -152,6 +152,9 @@ class ClusterProperties:
 def _touch(value: Any) -> None:
     """Read every field of each proxy that a value contains."""
     try:
-        hash(value) if attrs.has(type(value)) else copy.deepcopy(value)
+        if attrs.has(type(value)):
+            hash(value)
+        else:
+            copy.deepcopy(value)
     except TypeError:
         copy.deepcopy(value)

@@ -104,8 +104,8 @@ def search_cluster(
             sorts = ()
             notes.append(Diagnostic(NoteCode.NO_SYMMETRY, f"no symmetry: {culprit} tells identities apart."))
         else:
-            for place in system.declaration.guard.list_changed():  # a table has each result only once
-                raise Unsupported(f"its code changes {place}, which is not in the state")
+            if changed := system.declaration.guard.list_changed():  # a table has each result only once
+                raise Unsupported(f"its code changes {changed[0]}, which is not in the state")
             covers_safety = all(
                 goal.kind == "sometimes" or goal.name not in search.undecided for goal in goals
             )

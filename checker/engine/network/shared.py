@@ -78,7 +78,9 @@ def _find_unread_fields(declaration: Declaration, node_type: FiniteType) -> dict
     """Return for each frozen class of a node the fields that `remember` cannot read, with their frozen defaults."""
     model: Any = type(declaration.model)
     blanks: dict[type[Any], dict[str, Any]] = {}
-    for kind in options_of(node_type) if parts_of(model) else ():
+    if not parts_of(model):
+        return blanks
+    for kind in options_of(node_type):
         assert isinstance(kind, RecordType)
         cls = python_class(kind.cls)
         read = [find_touched_fields(model.remember, side, model, cls, may_return=False) for side in (3, 4)]
@@ -386,18 +388,16 @@ class SharedStates:
 
     def permute_effect(self, effect: Effect, p: int) -> Effect:
         """Return the image of an effect."""
-        edge, call, answers, images = effect.edge, effect.call, effect.answers, self._nodes.list_images
-        return effect._replace(
-            added=frozenset(self.permute(effect.added, p)),
-            removed=frozenset(self.permute(effect.removed, p)),
-            edge=edge and (images(edge[0])[p], images(edge[1])[p]),
-            call=call and (self._permute_identity(call[0], p), self._permute_command(call[1], p)),
-            answers=answers
-            and (
-                self._permute_identity(answers[0], p),
-                frozenset(self._permute_reply(x, p) for x in answers[1]),
-            ),
-        )
+        edge, call, answers = effect.edge, effect.call, effect.answers
+        added, removed = frozenset(self.permute(effect.added, p)), frozenset(self.permute(effect.removed, p))
+        if edge:
+            edge = self._nodes.list_images(edge[0])[p], self._nodes.list_images(edge[1])[p]
+        if call:
+            call = self._permute_identity(call[0], p), self._permute_command(call[1], p)
+        if answers:
+            node = self._permute_identity(answers[0], p)
+            answers = node, frozenset(self._permute_reply(reply, p) for reply in answers[1])
+        return effect._replace(added=added, removed=removed, edge=edge, call=call, answers=answers)
 
     @property
     def audited_calls(self) -> int:

@@ -233,7 +233,9 @@ class Scheduler:
 
         cost = measure(trace)
         for index in range(2, len(trace)):
-            for earlier in range(1, index) if cost[1] and index < len(trace) else ():
+            if not cost[1] or index >= len(trace):
+                break
+            for earlier in range(1, index):
                 self._poll()
                 moved = self._move_step(trace, index, earlier)
                 if moved and (lower := measure(moved)) < cost:

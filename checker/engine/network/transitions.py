@@ -504,8 +504,9 @@ class ClusterTransitions:
                 for some in combinations(values, count)
             ]
         target, row = self._locals.number(Local(node, timers - cancelled | started, False)), []
-        for option in effects[:-1] if "network_loses" in self._actions else ():
-            row += self._list_outcomes(target, _mark_lossy(option), sends, excess)
+        if "network_loses" in self._actions:
+            for option in effects[:-1]:
+                row += self._list_outcomes(target, _mark_lossy(option), sends, excess)
         row += self._list_outcomes(target, effects[-1], sends, excess)
         if "node_crashes_while_sending" in self._actions and (sends or values or excess):
             for option in effects:

@@ -167,7 +167,8 @@ class ExhaustiveSearch:
                     continue
                 return
             self._expand(index)
-            self._expanded += not self._stop
+            if not self._stop:
+                self._expanded += 1
 
     def _is_out_of_budget(self, queue: int) -> bool:
         """True if a budget has run out and the search must stop now."""

@@ -14,6 +14,7 @@ from attrs import Factory, define
 
 from checker.engine.search.budget import Meter
 from checker.engine.search.system import OutOfBudget, System
+from checker.lang.errors import counted
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.exploration import Move, Stuttering
 
@@ -65,9 +66,8 @@ def hidden_deadlocks(stuttering: Stuttering | None, title: Callable[[str], str])
     *others, last = map(title, stuttering.actions)
     names = f"{', '.join(others)} and {last}" if others else last
     effect = "it changes nothing" if not others else "they change nothing"
-    where = "in 1 state" if stuttering.states == 1 else f"in {stuttering.states:,} states"
     text = (
-        f"{where} only {names} can be taken, and {effect}: the system is stuck there, but this does not "
+        f"in {counted(stuttering.states, 'state')} only {names} can be taken, and {effect}: the system is stuck there, but this does not "
         f"count as a deadlock. {_describe_path(stuttering)} To report it as a deadlock, return None instead of the "
         "unchanged state; if the protocol may end there, mark it with @final."
     )

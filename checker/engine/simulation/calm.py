@@ -129,7 +129,10 @@ class CalmRun(Courier):
             message = due.pop(int(chance() * len(due)) if shuffle else 0)
             to, side = message.to, self._side
             if (to in side) != (message.sender in side) or not nodes.is_up(to):
-                self._lose(message) if nodes.is_lossy and chance() < rates["loss"] else self._hold(message)
+                if nodes.is_lossy and chance() < rates["loss"]:
+                    self._lose(message)
+                else:
+                    self._hold(message)
             elif hold and chance() < hold:
                 self._hold(message)
             elif self._is_plain:

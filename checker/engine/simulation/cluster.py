@@ -411,7 +411,9 @@ class ClusterNodes:
             return True
         oldest = sorted(self.world.waited[-1], key=order) if self.world.waited else list_in_flight(self.world)
         if self.instance.model.max_delay is not None:
-            any(self.take(DELIVER, head) for packet in oldest for head in self._find(packet))
+            for head in (head for packet in oldest for head in self._find(packet)):
+                if self.take(DELIVER, head):
+                    break
         return False
 
     def list_commands(self, node: int) -> Sequence[Any]:

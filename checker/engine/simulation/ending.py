@@ -154,7 +154,8 @@ class Ending(ABC):
         for delivered in range(limit):
             if not (messages := self.in_flight):
                 break
-            self._free_steps += delivered >= CHARGED_DELIVERIES
+            if delivered >= CHARGED_DELIVERIES:
+                self._free_steps += 1
             self._heard.update(
                 self.deliver(messages[0] if self.schedule in QUICK else self.random.choice(messages))
             )

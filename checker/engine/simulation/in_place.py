@@ -86,10 +86,8 @@ class Watch:
         self.step_properties = [as_written(x.function) for x in instance.properties if x.kind == "step"]
         self.boundary = [as_written(x.function) for x in declaration.boundary]
         self.sees_steps = bool(self.step_properties or self.boundary)
-        self.remembers, self.times = (
-            cls.remember is not Cluster.remember,
-            cls.may_fire is not Cluster.may_fire,
-        )
+        self.remembers = cls.remember is not Cluster.remember
+        self.guards_timers = cls.may_fire is not Cluster.may_fire
         self.invariants = [
             (holds, frozenset(["operations"] if hasattr(holds, DECLARED) else find_reads(declaration, holds)))
             for holds in invariants
@@ -203,7 +201,9 @@ class InPlaceNodes:
         if TICK in self._instance.known:
             node, timer = wait_for(self, self._model, node, timer) or (node, "")
         if timer in self._timers[node]:
-            handler = partial(self._time_out, node) if self._watch.times else self._runners[node].timeout
+            handler = (
+                partial(self._time_out, node) if self._watch.guards_timers else self._runners[node].timeout
+            )
             self._take(node, (FIRE, self._names[node], timer), handler, timer)
 
     def list_states(self) -> Sequence[Any]:
@@ -308,12 +308,12 @@ class InPlaceNodes:
         except SpecError:
             raise
         except Exception:
-            return False if self._instance.drops_errors else self._suspect(step)
+            if not self._instance.drops_errors:
+                self._suspect(step)
+            return False
         fields, earlier = state.__dict__, old.__dict__
-        is_changed, is_remembered = (
-            fields != earlier,
-            history is not self._history and history != self._history,
-        )
+        is_changed = fields != earlier
+        is_remembered = history is not self._history and history != self._history
         if is_changed or effects or is_remembered or self.is_ordered or step[0] not in (DELIVER, COPY):
             seen = (
                 [name for name in self._watched[node] if fields[name] != earlier[name]] if is_changed else []
@@ -413,15 +413,16 @@ class InPlaceNodes:
         inbox, chance, state = self._inboxes[node], self._random.random, self._states[node]
         drawn = [inbox[int(chance() * len(inbox))] for _ in range(min(MAX_OFFERS, len(inbox) // 2))]
         offers = [each for each in drawn if self._serial - each.serial >= MIN_AGE]
-        for message in [self._refused.pop(node), *offers] if node in self._refused else offers:
+        if node in self._refused:
+            offers.insert(0, self._refused.pop(node))
+        for message in offers:
             serial, sender, _, _, content = message
             if serial in self._delivered and not self.is_duplicating:
                 continue
             self.offers += 1
             try:
-                if self._runners[node].receive(state, self._names[sender], content)[0].__dict__ == vars(
-                    state
-                ):
+                after, _ = self._runners[node].receive(state, self._names[sender], content)
+                if after.__dict__ == state.__dict__:
                     continue
             except Exception:  # noqa: S110 - the delivery raises it again
                 pass
@@ -463,10 +464,8 @@ class InPlaceNodes:
                 in_flight = Bag(packets)
         if is_whole or self._bookkeeping or self._watch.boundary:
             timers = self._slots.map(lambda node: frozenset(self._timers[node]))
-        nodes, down = (
-            self._slots.map(self._states.__getitem__),
-            frozenset(map(self._names.__getitem__, self._down)),
-        )
+        nodes = self._slots.map(self._states.__getitem__)
+        down = frozenset(map(self._names.__getitem__, self._down))
         return SystemWorld(
             nodes, in_flight, links, timers, down, self._crashes, self._requests, self._replies, self._history,
             self._disk_losses, (), self._operations,

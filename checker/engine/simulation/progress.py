@@ -109,7 +109,9 @@ def choose_group(nodes: ClusterNodes, goal: Goal, random: Random) -> list[int]:
     model = nodes.instance.model
     may_cut = nodes.is_lossy and type(model).may_fire is Cluster.may_fire
     group = [node for node in range(nodes.size) if nodes.is_up(node) or RESTART in nodes.instance.known]
-    for node in random.sample(group, len(group)) if random.random() < 0.7 else ():
+    if random.random() >= 0.7:
+        return group
+    for node in random.sample(group, len(group)):
         smaller = [other for other in group if other != node]
         if is_quorum(nodes, goal, smaller):
             if not may_cut:
@@ -259,10 +261,8 @@ class _Ending(Ending):
         types = self._shuffle_types(targets, choice)[: 1 if goal.requests else None]
         where = f"at {cluster.names[targets[0]]}" if goal.everywhere else "at any of them"
         # A patient client lets the nodes settle first, which must not excuse the stall of a later goal.
-        delay, seed = (
-            DELAYS[(progress.seed % 2 + progress.failures[self.name]) % len(DELAYS)],
-            choice.random(),
-        )
+        delay = DELAYS[(progress.seed % 2 + progress.failures[self.name]) % len(DELAYS)]
+        seed = choice.random()
         has_rival = choice.random() < RIVALS
         used = {identify_request(cluster, each) for each in _list_requests(cluster.trace)}
 

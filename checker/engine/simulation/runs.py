@@ -47,13 +47,11 @@ LEMMA_STATES, LEMMA_BRANCHES, ERROR_BRANCHES = 2, 3, 40
 SPEED_UP, OFFERS_PER_STEP = 10, 3
 """A run in place costs one step of the budget for this many of its own. An ignored old message costs less than those."""
 
-WHOLE_SHARES = {True: 0.5, False: 0.1}
+WHOLE_SHARE_WITH_GOALS, WHOLE_SHARE = 0.5, 0.1
 """The steps on whole states that accompany each step of that budget, with goals or lemmas and without."""
 
-FEW_NODES, MANY_NODES = (
-    (None, None, None, None, RATES, DUEL, RELAY),
-    (None, RATES, RELAY, *[DUEL] * 8),
-)
+FEW_NODES = (None, None, None, None, RATES, DUEL, RELAY)
+MANY_NODES = (None, RATES, RELAY, *[DUEL] * 8)
 """The styles of the runs in place, with up to three nodes and with more. None stands for a calm run."""
 
 CLIENTS, CLIENT_RUNS = (RATES, SCATTER, SCATTER), 0.6
@@ -114,7 +112,8 @@ class Runs:
     def take(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
         """Take the next run."""
         self.count += 1
-        if self._watch and self._whole_steps > WHOLE_SHARES[bool(self._goals or self._lemmas)] * self.cost:
+        share = WHOLE_SHARE_WITH_GOALS if self._goals or self._lemmas else WHOLE_SHARE
+        if self._watch and self._whole_steps > share * self.cost:
             return self._take_in_place(Random(f"{seed} in place {self.count}"))
         return self._take_whole(seed, is_suspect=is_suspect)
 
@@ -148,7 +147,10 @@ class Runs:
         turns = TURNS[1:2] if is_for_clients else turns  # the requests are soon used up
 
         def play(nodes: Nodes) -> None:
-            CalmRun(nodes, random).play() if style is None else Run(nodes, random, [style]).play(turns)
+            if style is None:
+                CalmRun(nodes, random).play()
+            else:
+                Run(nodes, random, [style]).play(turns)
 
         try:
             self._play_in_place(instance, start, play, random, is_haunted=is_haunted)

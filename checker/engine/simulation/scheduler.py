@@ -200,8 +200,9 @@ class Courier:
             for each in (*self._held, *self._due)
             if each.link == message.link and each.serial < message.serial
         }
-        for messages in (self._held, self._due) if earlier else ():
-            messages[:] = [each for each in messages if each.serial not in earlier]
+        if earlier:
+            for messages in (self._held, self._due):
+                messages[:] = [each for each in messages if each.serial not in earlier]
         return [earlier[serial] for serial in sorted(earlier)]
 
 
@@ -246,9 +247,10 @@ class Run(Courier):
             if driver == self._driver or not self._chance("pair"):
                 driver = (self._driver + random.randint(1, max(1, nodes.size - 1))) % nodes.size
             self._previous, self._driver = self._driver, driver
-            self._patience = PATIENCE * self._chance("patient")
+            self._patience = PATIENCE if self._chance("patient") else 0
         self._stale = [*{(x.sender, x.type): x for x in self._held if x.to == self._driver}.values()]
-        self._broadcasts_left, self._isolation = 2 * self._chance("shrink"), 0
+        self._broadcasts_left = 2 if self._chance("shrink") else 0
+        self._isolation = 0
         majority = nodes.size // 2
         count = random.choice((majority, majority, random.randrange(nodes.size)))
         self._choose_group(nodes.size - 1 if self._chance("wide") else count)
@@ -270,13 +272,14 @@ class Run(Courier):
     def _take_turn(self, node: int) -> None:
         nodes, random = self._nodes, self._random
         if nodes.is_up(node):
-            is_taken = self._chance("request") and nodes.request(node, random)
-            self._patience *= not is_taken
-            if not is_taken and (timers := nodes.list_timers(node)):
+            if self._chance("request") and nodes.request(node, random):
+                self._patience = 0
+            elif timers := nodes.list_timers(node):
                 nodes.fire(node, timer := random.choice(timers))
-                for other in sorted(self._group - {node}) if self._chance("noise") else ():
-                    if timer in nodes.list_timers(other):
-                        nodes.fire(other, timer)
+                if self._chance("noise"):
+                    for other in sorted(self._group - {node}):
+                        if timer in nodes.list_timers(other):
+                            nodes.fire(other, timer)
             self._inject_faults(node)
         self._settle()
 

@@ -69,8 +69,9 @@ def _deliver(nodes: ClusterNodes, action: str, packet: Any) -> None:
         shape = without_numbers(packet)
         packet = next((each for each in reversed(waiting) if without_numbers(each) == shape), None)
     if packet is not None:
-        for earlier in waiting[: waiting.index(packet)] if nodes.is_ordered else ():
-            nodes.world = nodes.instance.model.without(nodes.world, earlier)
+        if nodes.is_ordered:
+            for earlier in waiting[: waiting.index(packet)]:
+                nodes.world = nodes.instance.model.without(nodes.world, earlier)
         nodes.take(action if nodes.is_duplicating else DELIVER, packet)
 
 

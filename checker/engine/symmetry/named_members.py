@@ -258,9 +258,10 @@ class MemberUseFinder(Walker):
             if self._may_format_identity(function, line):
                 self._add(Sort, "formats a value as a string", origin.in_line(function, line))
         known = self._known_in(function)
-        for how, line in () if known.is_uncalled else find_order_choices(function, self._fields, known):
-            self.needs_types = True
-            self.choices[str(self._add(Sort, how, origin.in_line(function, line)))] = None
+        if not known.is_uncalled:
+            for how, line in find_order_choices(function, self._fields, known):
+                self.needs_types = True
+                self.choices[str(self._add(Sort, how, origin.in_line(function, line)))] = None
         for name, line in attributes_read(function):
             self._check_attribute(function, name, origin.in_line(function, line))
         if source.code_node(code) is None:

@@ -114,14 +114,8 @@ class SymmetryValidator:
     def _find_violation(self, state: State, permutation: Permutation) -> _Violation | None:
         """Return the first violation of symmetry for a state and a permutation, or None."""
         moved = self._orbits.moved(state, permutation)
-        for find_violations in (
-            self._predicate_violations,
-            self._transition_violations,
-            self._step_violations,
-        ):
-            for violation in find_violations(state, moved, permutation):
-                return violation
-        return None
+        finders = self._predicate_violations, self._transition_violations, self._step_violations
+        return next((violation for find in finders for violation in find(state, moved, permutation)), None)
 
     def _predicate_violations(self, state: State, moved: State, _: Permutation) -> Iterator[_Violation]:
         declaration = self._declaration
@@ -167,7 +161,9 @@ class SymmetryValidator:
                 yield _Violation(name, self._function(name), how)
 
     def _step_violations(self, state: State, moved: State, permutation: Permutation) -> Iterator[_Violation]:
-        for _, successor in self._cached_transitions(state) if self._steps else ():
+        if not self._steps:
+            return
+        for _, successor in self._cached_transitions(state):
             if successor == state or self._system.fault(successor, None) is not None:
                 continue  # not a step of any behaviour, so the search does not check it either
             after = self._orbits.moved(successor, permutation)

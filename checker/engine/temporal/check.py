@@ -196,7 +196,8 @@ class _PropertyChecker:
                     lasso = replay_lasso(self.source, path, forms)
                     return self._report_violation(claims[index:], lasso, time.monotonic() - began)
                 empty = empty or self._explain_no_fair_behaviour(claim)  # a later claim may still be violated
-                untested += () if empty else self._find_vacuous(claim)
+                if not empty:
+                    untested += self._find_vacuous(claim)
             if empty is not None:
                 return TemporalOutcome(name, None, empty)
             tested = [claim for claim in claims if all(claim is not vacuous.claim for vacuous in untested)]

@@ -43,7 +43,9 @@ def find_lost_goal(
         )
         if is_awaited and roomy.fault(graph.state(state)) is None and reach.is_lost(state):
             return depth
-        for target, _ in graph.all_steps(state) if len(seen) < MAX_CANDIDATES else ():
+        if len(seen) >= MAX_CANDIDATES:
+            continue
+        for target, _ in graph.all_steps(state):
             if (target, is_awaited) not in seen:
                 seen.add((target, is_awaited))
                 queue.append((target, is_awaited, depth + 1))

@@ -93,7 +93,8 @@ def _format_warning(claims: Sequence[Claim], alike: Sequence[VacuousClaim], are_
     claim, name = alike[0].claim, alike[0].claim.name
     instances = tuple(dict.fromkeys(item.claim.instance for item in alike))
     all_values = len(instances) == len({item.instance for item in claims})
-    reason = alike[0].reasons[len(instances) > 1]
+    with_values, without_values = alike[0].reasons
+    reason = with_values if len(instances) == 1 else without_values
     part = _describe_conjunct(claim, claims, values=len(instances) == 1)
     subject = f"{part} of `{name}`" if part else f"`{name}`"
     if are_all_vacuous and all_values:

@@ -53,7 +53,8 @@ class Call(NamedTuple):
     def begin(self, id: int, operation: str) -> Call:
         """Return the next call."""
         name = operation.partition(" ")[0]
-        return Call(self.letter, self.number + 1, id, name, True, self.appends + (name == "append"))
+        appends = self.appends + 1 if name == "append" else self.appends
+        return Call(self.letter, self.number + 1, id, name, is_pending=True, appends=appends)
 
     def complete(self, client: LabNode, result: Any) -> Call:
         """Return the call after a result. The commonest mistake gets a plainer reason than `linearizable` would give."""

@@ -140,10 +140,8 @@ class Simulator:
         is_direct = is_typed and all(
             (cls.send, cls.receive) == (SolutionNode.send, SolutionNode.receive) for cls in classes
         )
-        names, driver = (
-            LabNames(lab.fired_timers, lab.grader_messages),
-            InPlaceDriver if is_direct else Driver,
-        )
+        names = LabNames(lab.fired_timers, lab.grader_messages)
+        driver = InPlaceDriver if is_direct else Driver
         self.hosts = [
             LabNodeHost((), (lambda: modules) if is_typed else load, repr, names, driver) for _ in roles
         ]
@@ -295,7 +293,9 @@ class _Cluster:
         pass
 
     def take_other_step(self, random: Random) -> None:
-        any(self.request(node, random) for node in random.sample(range(self.size), self.size))
+        for node in random.sample(range(self.size), self.size):
+            if self.request(node, random):
+                break
 
     # -- steps --
 

@@ -176,7 +176,8 @@ def _search(
     split = 1 + next(index for index, stage in enumerate(plan) if stage.run_length)
     largest = min(MAX_NODES, runner.system.manifest.max_nodes or nodes)
     player = runner.run(plan[:split], on_stage)
-    for size in range(largest, max(nodes, largest - 2), -1) if settings.nodes is None else ():
+    sizes = range(largest, max(nodes, largest - 2), -1) if settings.nodes is None else ()
+    for size in sizes:
         if player is None and runner.stop is None:
             larger.append(other := open_runner(size))
             stage = evolve(LARGER_CLUSTER, name=f"simulation of {size} nodes")

@@ -226,7 +226,9 @@ def _explain_method(prop: Property, arguments: tuple[Any, ...]) -> list[str]:
 def _explain_disagreement(player: Player) -> list[str]:
     first: dict[int, tuple[Any, str]] = {}
     for number, move in enumerate(player.taken, 1):
-        for output in move.row.outputs if isinstance(move, Move) else ():
+        if not isinstance(move, Move):
+            continue
+        for output in move.row.outputs:
             if isinstance(output, Applied):
                 command, node = format_data(output.command), player.system.names[move.node]
                 text = f"{node} applies {command} at index {output.index} in step {number}"

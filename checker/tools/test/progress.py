@@ -131,7 +131,8 @@ class Progress:
             finally:
                 self.steps += ending.steps
             self.recoveries += 1
-            self.partial_recoveries += len(group) < self.system.nodes
+            if len(group) < self.system.nodes:
+                self.partial_recoveries += 1
             return self.check(ending.player, following, shifts=shifts - 1) if following else None
         # An unlucky schedule may fail earlier than the bug. Among the others, a fair one shows most.
         return max(failed, key=lambda each: (each.rank, each.schedule == FAIR)).show_stall(len(failed))
@@ -193,10 +194,10 @@ class _Ending(Ending):
             node: x for node in range(self._system.nodes) for x in self._list_operations(node) if x in READS
         }
         minority = self.player.stopped
+        if not minority:
+            return
         # One connected node joins them, in case clients are nodes of their own.
-        for node in (
-            [*sorted(reads.keys() & minority), *sorted(reads.keys() & self._group)[-1:]] if minority else ()
-        ):
+        for node in [*sorted(reads.keys() & minority), *sorted(reads.keys() & self._group)[-1:]]:
             self.player.stopped = self._group - {node}
             self._give(node, build_request(len(self.player.issued) + 1, reads[node]))
             self.drain()

@@ -296,7 +296,8 @@ class Monitor:
         violated = set(history.summary.violated)
         views = history.views
         if step.views is not None:
-            views = views and (*views[: step.node], step.views[1], *views[step.node + 1 :])
+            if views:
+                views = (*views[: step.node], step.views[1], *views[step.node + 1 :])
             before, after = (self.views.values[number][0] for number in step.views)
             family = self.family.remember(family, step.node, before, after)
             arguments = self.build_step_arguments(step.node, step.views, history.summary)

@@ -273,7 +273,9 @@ class RaftViews(Views):
         log, commit = parsed[leader].log, parsed[leader].commit_index
         if goal == WRITES_COMMIT and commit < len(log):
             return f"the leader {self.names[leader]} has committed {commit} of its {len(log)} entries"
-        for node in self.list_members(parsed) if goal != "leader_is_elected" else ():
+        if goal == "leader_is_elected":
+            return None
+        for node in self.list_members(parsed):
             if parsed[node].log[: len(log)] != log:
                 return f"{self.names[node]} lacks entries of the leader {self.names[leader]}"
             if parsed[node].commit_index < commit:

@@ -187,7 +187,9 @@ class UnboundedTables(_Tables):
         if effect is None:
             return []
         depth = self._depths.get(local, 0)
-        if self._depths.setdefault(effect.row.target, depth + (effect.row.target != local)) > MAX_LOCAL_STEPS:
+        if effect.row.target != local:
+            depth += 1
+        if self._depths.setdefault(effect.row.target, depth) > MAX_LOCAL_STEPS:
             raise Endless
         offer = None if isinstance(node_event, Receive) else dict(self._list_offered(local))[node_event]
         is_bounded = offer is not None and offer.stimulus not in (Stimulus.ROUTINE, Stimulus.START)

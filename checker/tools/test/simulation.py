@@ -48,7 +48,9 @@ def simulate(
     with suppress(_End):
         nodes.boot()
         play_style(nodes, style, size, random)
-    for fork, message in () if nodes.player.violations else nodes.misled.values():
+    if nodes.player.violations:
+        return nodes.player
+    for fork, message in nodes.misled.values():
         with suppress(_End):
             SplitRun(fork, random, message.to, message.sender).play()
         if fork.player.violations:
@@ -150,7 +152,9 @@ class _Nodes:
 
     def take_other_step(self, random: Random) -> None:
         """Submit a request anywhere: clients and services may be nodes of their own, which seldom drive."""
-        any(self.request(node, random) for node in random.sample(range(self.size), self.size))
+        for node in random.sample(range(self.size), self.size):
+            if self.request(node, random):
+                break
 
     def deliver(self, message: Message, *, keep: bool) -> None:
         sent = self._find(message)
@@ -161,17 +165,11 @@ class _Nodes:
             self.player.lose(sent)
         elif self.player.deliver(sent, copy=keep):
             self._observe(sent.to)
-            if (
-                before != self.player.locals[sent.to]
-                and message.serial < epoch - MIN_AGE
-                and not self.is_ordered
-            ):
+            if before == self.player.locals[sent.to]:
+                return
+            if message.serial < epoch - MIN_AGE and not self.is_ordered:
                 self.misled[sent.to, epoch] = self._fork(), message
-            if (
-                sent.to == self._fragile
-                and before != self.player.locals[sent.to]
-                and self._random.random() < self._fragility
-            ):
+            if sent.to == self._fragile and self._random.random() < self._fragility:
                 self.crash(sent.to, self._random)
         else:  # the step raises, and exceptions are not checked
             self.player.lose(sent)

@@ -85,16 +85,15 @@ def _check_constant_types(refinement: Refinement, constants: dict[str, Any]) -> 
     types = constant_types(refinement.abstract, constants)
     for name, value in constants.items():
         fault = constant_fault(types[name], value)
-        if fault is None:
-            continue
-        raise SpecError(
-            "refinement/constant-outside-type",
-            f"under `{refinement.name}`, the constant {name}{fault.path} of "
-            f"`{refinement.abstract.__name__}` is {fault.value!r}, not one of: {describe(types[name])}",
-            why="A constant that both models have is the same in both, unless the mapping gives another.",
-            instead=f'Set it: @refines({refinement.abstract.__name__}, {name}="..."), or widen its type.',
-            at=source.at_function(refinement.function),
-        )
+        if fault is not None:
+            raise SpecError(
+                "refinement/constant-outside-type",
+                f"under `{refinement.name}`, the constant {name}{fault.path} of "
+                f"`{refinement.abstract.__name__}` is {fault.value!r}, not one of: {describe(types[name])}",
+                why="A constant that both models have is the same in both, unless the mapping gives another.",
+                instead=f'Set it: @refines({refinement.abstract.__name__}, {name}="..."), or widen its type.',
+                at=source.at_function(refinement.function),
+            )
 
 
 def _check_sort_sizes(declaration: Declaration, refinement: Refinement, constants: dict[str, Any]) -> None:

@@ -70,7 +70,8 @@ class RefinementProof:
         converted: list[PropertyResult] = []
         for result in results:
             converted.append(self._result(result) if result.name in self.mappings else result)
-            converted += [self.fairness[result.name]] if result.name in self.fairness else []
+            if result.name in self.fairness:
+                converted.append(self.fairness[result.name])
         return tuple(converted)
 
     def _result(self, result: PropertyResult) -> PropertyResult:
