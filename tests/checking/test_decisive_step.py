@@ -64,7 +64,7 @@ class Steals(Purse):
 
 @frozen
 class Fails(Finds):
-    """Broken: the correct model raises an exception on one of its states."""
+    """Broken: a variant of another broken variant."""
 
 
 @frozen

@@ -79,7 +79,7 @@ class BeginsOutside(Line):
 
 @frozen
 class Guess:
-    """An externally supplied lemma. The second initial state violates it, and no step leads to that state."""
+    """An externally supplied lemma. The second state violates it, and no step leads to a violation."""
 
     program: Program
     name: str = "guessed"
