@@ -11,13 +11,13 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Sequence
-from itertools import pairwise
 from typing import Any
 
 from attrs import frozen
 
 from checker.engine.search.budget import Meter
 from checker.tools.history.objects import SearchProblem
+from checker.tools.history.precedence import Precedence
 
 Clock = tuple[int, ...]
 """A vector clock: for each process, the number of its operations that must come first."""
@@ -31,12 +31,12 @@ def derive_clocks(
     if None in touched:
         return [(0,) * len(chains)] * len(problem.completed)
     graph = _Graph([touch for touch in touched if touch], problem, chains)
-    while (clocks := graph.clocks(meter)) is not None:
-        edges = graph.implied_edges(clocks, meter)
+    while not graph.compute_clocks(meter):  # while there is no cycle
+        edges = graph.find_implied_edges(meter)
         if edges is None:
             return None
         if not edges:
-            return [tuple(clock[: len(chains)]) for clock in clocks[: len(problem.completed)]]
+            return [tuple(graph.clocks[index][: len(chains)]) for index in range(len(problem.completed))]
         for before, after in edges:
             graph.next[before].append(after)
     return None
@@ -51,7 +51,7 @@ class _Read:
     part: Any
 
 
-class _Graph:
+class _Graph(Precedence):
     """The known precedence between operations. Each observed pending write forms its own chain."""
 
     def __init__(
@@ -73,17 +73,7 @@ class _Graph:
         observed_pending = sorted(
             {read.source for read in self.reads if read.source is not None and read.source >= count}
         )
-        self.chains = [*chains, *([index] for index in observed_pending)]
-        self.where = {
-            index: (number, step)
-            for number, chain in enumerate(self.chains)
-            for step, index in enumerate(chain)
-        }
-        """The chain of each operation, and its position there."""
-        self.next: defaultdict[int, list[int]] = defaultdict(list)
-        for chain in chains:
-            for earlier, later in pairwise(chain):
-                self.next[earlier].append(later)
+        super().__init__([*chains, *([index] for index in observed_pending)])
         for read in self.reads:
             if read.source is not None:
                 self.next[read.source].append(read.index)
@@ -94,32 +84,8 @@ class _Graph:
                 part, _, written = touched[index]
                 if written:
                     self.writes[part][number].append(step)
-        self._size = len(touched)
 
-    def clocks(self, meter: Meter) -> list[list[int]] | None:
-        """Return the vector clock of each operation, or None if the graph has a cycle."""
-        missing = dict.fromkeys(self.where, 0)
-        for followers in self.next.values():
-            for index in followers:
-                missing[index] += 1
-        ready = [index for index, count in missing.items() if not count]
-        clocks = [[0] * len(self.chains) for _ in range(self._size)]
-        done = 0
-        while ready:
-            index = ready.pop()
-            done += 1
-            meter.tick()
-            number, step = self.where[index]
-            clock = list(clocks[index])
-            clock[number] = step + 1
-            for later in self.next[index]:
-                clocks[later] = list(map(max, clocks[later], clock))
-                missing[later] -= 1
-                if not missing[later]:
-                    ready.append(later)
-        return clocks if done == len(self.where) else None
-
-    def implied_edges(self, clocks: list[list[int]], meter: Meter) -> set[tuple[int, int]] | None:
+    def find_implied_edges(self, meter: Meter) -> set[tuple[int, int]] | None:
         """Return the new edges that the reads imply, or None if an initial value was read after a write."""
         edges: set[tuple[int, int]] = set()
         for read in self.reads:
@@ -128,18 +94,18 @@ class _Graph:
                 if not steps:
                     continue
                 chain = self.chains[number]
-                last = bisect_left(steps, clocks[read.index][number]) - 1
+                last = bisect_left(steps, self.clocks[read.index][number]) - 1
                 if last >= 0 and (before := chain[steps[last]]) != read.source:
                     if read.source is None:
                         return None
-                    if clocks[read.source][number] <= steps[last]:
+                    if not self.precedes(before, read.source):
                         edges.add((before, read.source))
-                after = self._next_write(read, number, steps, clocks)
-                if after is not None and not self._precedes(read.index, after, clocks):
+                after = self._next_write(read, number, steps)
+                if after is not None and not self.precedes(read.index, after):
                     edges.add((read.index, after))
         return edges
 
-    def _next_write(self, read: _Read, number: int, steps: list[int], clocks: list[list[int]]) -> int | None:
+    def _next_write(self, read: _Read, number: int, steps: list[int]) -> int | None:
         """Return the first write in chain `number` that comes after the write that `read` saw, or None.
 
         A write by the reading operation itself is skipped.
@@ -149,13 +115,9 @@ class _Graph:
         first = (
             0
             if source is None
-            else bisect_left(steps, True, key=lambda s: self._precedes(source, chain[s], clocks))
+            else bisect_left(steps, True, key=lambda step: self.precedes(source, chain[step]))
         )
         for step in steps[first : first + 2]:
             if chain[step] != read.index:
                 return chain[step]
         return None
-
-    def _precedes(self, first: int, second: int, clocks: list[list[int]]) -> bool:
-        number, step = self.where[first]
-        return clocks[second][number] > step

@@ -25,6 +25,7 @@ from attrs import frozen
 from checker.engine.search.budget import Meter
 from checker.tools.history.objects.registers import is_rejected, values_read, values_written
 from checker.tools.history.operations import Operation, same
+from checker.tools.history.precedence import Precedence
 from checker.tools.history.reads_from import ReadsFromSearch
 from checker.tools.history.wording import describe_operation, format_operation, format_value
 
@@ -136,7 +137,7 @@ def _format_read(read: Operation) -> str:
     return format_value(read.value[0] if read.f == "cas" else read.result)
 
 
-class _HappensBefore:
+class _HappensBefore(Precedence):
     """The happens-before relation for one assignment of writers, as vector clocks."""
 
     def __init__(
@@ -152,16 +153,7 @@ class _HappensBefore:
         pending = sorted(
             {write for write in sources.values() if write is not None and write >= completed_count}
         )
-        self.chains = [*chains.values(), *([index] for index in pending)]
-        self.where = {
-            index: (number, step)
-            for number, chain in enumerate(self.chains)
-            for step, index in enumerate(chain)
-        }
-        self.next: defaultdict[int, list[int]] = defaultdict(list)
-        for chain in self.chains:
-            for earlier, later in itertools.pairwise(chain):
-                self.next[earlier].append(later)
+        super().__init__([*chains.values(), *([index] for index in pending)])
         for write in pending:
             own = chains.get(operations[write].process, ())
             before = [earlier for earlier in own if operations[earlier].called < operations[write].called]
@@ -170,12 +162,11 @@ class _HappensBefore:
         for read, source in sources.items():
             if source is not None:
                 self.next[source].append(read)
-        self.clocks: dict[int, list[int]] = {}
 
     def find_pattern(self) -> BadPattern | None:
         """Return the first bad pattern, or None."""
-        if (cycle := self._compute_clocks()) is not None:
-            return cycle
+        if stuck := self.compute_clocks(self.meter):
+            return self._find_cycle(stuck)
         writes: defaultdict[Any, list[int]] = defaultdict(list)
         for number, chain in enumerate(self.chains):
             for step, index in enumerate(chain):
@@ -185,38 +176,12 @@ class _HappensBefore:
             for number, known in enumerate(self.clocks[read]):
                 steps = writes.get((same(self.operations[read].key), number), ())
                 last = bisect_left(steps, known) - 1
-                if last >= 0 and self._precedes(write, other := self.chains[number][steps[last]]):
+                if last < 0:
+                    continue
+                other = self.chains[number][steps[last]]
+                if write is None or self.precedes(write, other):  # the initial value precedes every write
                     return self._describe_overwritten(write, other, read)
         return None
-
-    def _precedes(self, write: int | None, other: int) -> bool:
-        """True if `write` happens before `other`. The initial value, None, precedes every write."""
-        if write is None:
-            return True
-        number, step = self.where[write]
-        return other != write and self.clocks[other][number] > step
-
-    def _compute_clocks(self) -> BadPattern | None:
-        """Compute the vector clocks. Return a bad pattern if happens-before has a cycle."""
-        missing = dict.fromkeys(self.where, 0)
-        for followers in self.next.values():
-            for index in followers:
-                missing[index] += 1
-        ready = [index for index, count in missing.items() if not count]
-        self.clocks = {index: [0] * len(self.chains) for index in self.where}
-        while ready:
-            index = ready.pop()
-            self.meter.tick()
-            number, step = self.where[index]
-            clock = list(self.clocks[index])
-            clock[number] = max(clock[number], step + 1)
-            for later in self.next[index]:
-                self.clocks[later] = list(map(max, self.clocks[later], clock))
-                missing[later] -= 1
-                if not missing[later]:
-                    ready.append(later)
-        stuck = [index for index, count in missing.items() if count]
-        return self._find_cycle(stuck) if stuck else None
 
     def _find_cycle(self, stuck: Sequence[int]) -> BadPattern:
         """Find a cycle among the `stuck` operations by following predecessors until one repeats."""
