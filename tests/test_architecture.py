@@ -49,7 +49,7 @@ ALLOWED = {
              "prometheus_client", "psutil", "starlette", "structlog", "tomli_w", "uvicorn", "uvloop"},
     "impl.node": {"checker.lang", "attrs"},
 }  # fmt: skip
-"""Each package or module, and what it may import beside itself and the standard library."""
+"""Each package or module, and what it may import apart from itself and the standard library."""
 
 SOURCE_READERS = {
     "checker.checking": "missed_lines service_limits tabulated_limits",
@@ -176,7 +176,7 @@ def test_the_engines_import_each_other_in_one_direction() -> None:
     for name, path in MODULES.items():
         if name.startswith("checker.engine."):
             used = {module.split(".")[2] for module in imports(path) if module.startswith("checker.engine.")}
-            graph.setdefault(own := name.split(".")[2], set()).update(used - {own})
+            graph.setdefault(engine := name.split(".")[2], set()).update(used - {engine})
     TopologicalSorter(graph).prepare()  # raises CycleError
 
 

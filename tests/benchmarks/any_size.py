@@ -21,8 +21,8 @@ CASES = (
     Case("paxos", "agreement"),
 )
 
-Found = Sequence[tuple[Prover, Sequence[Proof]]]
-"""Each prover with its proofs of one protocol, one a round."""
+Results = Sequence[tuple[Prover, Sequence[Proof]]]
+"""Each prover with its proofs of one protocol, one per round."""
 
 
 def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
@@ -54,7 +54,7 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     return [*lines, *(line for case in cases for line in rows(case, proofs_by_case[case], names)), *missing]
 
 
-def rows(case: Case, proofs_by_case: Found, peers: Sequence[str]) -> list[str]:
+def rows(case: Case, proofs_by_case: Results, peers: Sequence[str]) -> list[str]:
     """A row for each prover: medians, the slowest query of any round, and its time relative to that of some peers."""
     by_name = {prover.name: proofs for prover, proofs in proofs_by_case}
     lines = []

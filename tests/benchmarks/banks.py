@@ -101,7 +101,7 @@ def main(transfers: int) -> None:
         make(folder, NODES, "two-phase-bank")
         trade(folder, transfers)
         disk = sum(file.stat().st_size for file in (folder / "n1").glob("node.db*"))
-        took, memory = [], 0
+        cpu_times, memory = [], 0
         try:
             local.start(folder, settings.read(folder), NODES)
             for _ in range(STARTS):
@@ -109,12 +109,12 @@ def main(transfers: int) -> None:
                 local.start(folder, settings.read(folder), ["n1"])
                 process = psutil.Process(int((folder / "n1" / PID).read_text()))
                 used, memory = process.cpu_times(), process.memory_info().rss
-                took.append(used.user + used.system)
+                cpu_times.append(used.user + used.system)
         finally:
             local.stop(folder, NODES)
     print(
         f"{transfers:,} transfers: {disk / 1e6:.1f} MB on disk, {memory / 1e6:.0f} MB of memory, "
-        f"{median(took):.2f} s of processor time to start"
+        f"{median(cpu_times):.2f} s of processor time to start"
     )
 
 

@@ -121,9 +121,9 @@ async def fill(store: Store, keys: int, length: int) -> None:
 
     async def share(client: int) -> None:
         names = [f"filling-{number}" for number in range(client, keys, clients)]
-        took: list[float] = []
+        latencies: list[float] = []
         requests = (store.put(name, random.randbytes(length)) for name in names)
-        await writes(store, requests, barrier, lambda: len(took) < len(names), took)
+        await writes(store, requests, barrier, lambda: len(latencies) < len(names), latencies)
 
     await asyncio.gather(*map(share, range(clients)))
 
@@ -150,28 +150,28 @@ async def measure_catch_ups(store: Store, members: Members, runs: int, seconds: 
 
     async def baseline() -> float:
         await asyncio.sleep(min(SETTLES_S, seconds))
-        began = time.perf_counter()
+        start = time.perf_counter()
         await asyncio.sleep(seconds)
-        return answers.rate(began, time.perf_counter())
+        return answers.rate(start, time.perf_counter())
 
     measurements, before = [], await baseline()
     for _ in range(runs):
         term = await asyncio.to_thread(members.term)
-        began = time.perf_counter()
+        started = time.perf_counter()
         await asyncio.to_thread(members.add)
         ended = time.perf_counter()
         await asyncio.sleep(min(SETTLES_S, seconds))
         pause = max(
-            later - earlier for earlier, later in pairwise(answers[bisect_left(answers, began) - 1 :])
+            later - earlier for earlier, later in pairwise(answers[bisect_left(answers, started) - 1 :])
         )
         elections = await asyncio.to_thread(members.term) - term
         await asyncio.to_thread(members.remove)
         after = await baseline()
         rate, before = (before + after) / 2, after
-        starts = [began + tenth / 10 for tenth in range(max(1, int(10 * (ended - began - 1))))]
+        starts = [started + tenth / 10 for tenth in range(max(1, int(10 * (ended - started - 1))))]
         slowest = min(answers.rate(start, start + 1) for start in starts)
         measurements.append(
-            CatchUp(ended - began, answers.rate(began, ended) / rate, slowest / rate, pause, elections)
+            CatchUp(ended - started, answers.rate(started, ended) / rate, slowest / rate, pause, elections)
         )
     running = False
     await asyncio.gather(*tasks)

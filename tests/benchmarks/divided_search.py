@@ -30,21 +30,21 @@ from tests.engine.native.partitions.local_pool import LocalPool
 
 def time_checkpoints() -> list[float]:
     """The seconds for which checkpoints hold up a search from now on; a call within another counts once."""
-    took: list[float] = []
+    durations: list[float] = []
 
     def timed(name: str) -> None:
         method = getattr(PassScheduler, name)
 
         def replaced(turns: PassScheduler) -> None:
-            began, before = time.perf_counter(), len(took)
+            start, before = time.perf_counter(), len(durations)
             method(turns)
-            took[before:] = [time.perf_counter() - began]
+            durations[before:] = [time.perf_counter() - start]
 
         setattr(PassScheduler, name, replaced)
 
     for name in ("begin_save", "finish_save", "save_from_memory"):
         timed(name)
-    return took
+    return durations
 
 
 def main() -> None:

@@ -105,9 +105,11 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     ]
 
 
-def _row(setup: Way, past: Sequence[tuple[Run, float]], beside: Sequence[Run] | None) -> str:
+def _row(setup: Way, past: Sequence[tuple[Run, float]], baseline: Sequence[Run] | None) -> str:
     runs = [run for run, _ in past]
-    ratio = beside and median(run.seconds / other.seconds for run, other in zip(runs, beside, strict=True))
+    ratio = baseline and median(
+        run.seconds / other.seconds for run, other in zip(runs, baseline, strict=True)
+    )
     saving = median(seconds / run.seconds for run, seconds in past)
     return row([
         setup.name,

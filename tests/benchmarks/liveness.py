@@ -28,7 +28,7 @@ SPECS: dict[Fairness, str] = {
 }
 
 Runs = Sequence[LivenessRun]
-Found = Sequence[tuple[LivenessPeer, Runs]]
+Results = Sequence[tuple[LivenessPeer, Runs]]
 Pairs = Sequence[tuple[Checked, Checked]]
 
 
@@ -99,7 +99,7 @@ def middle(runs: Runs, figure: Callable[[LivenessRun], float]) -> float:
 def times(extra_runs: Runs, less: Runs) -> str:
     """The ratio between two running times."""
     ratio = median(
-        mine.answer_s / max(theirs.answer_s, 1e-6) for mine, theirs in zip(extra_runs, less, strict=True)
+        run.answer_s / max(theirs.answer_s, 1e-6) for run, theirs in zip(extra_runs, less, strict=True)
     )
     return f"{ratio:.2f}"
 
@@ -140,7 +140,7 @@ def phases(results: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
                 )
             ),
         ]
-        base, *own = [f"{figure:.2f}" for figure in seconds]
+        base, *phase_times = [f"{figure:.2f}" for figure in seconds]
         size = [f"{live[0].distinct:,}", f"{live[0].edges:,}"]
         cells = [
             case.model,
@@ -148,7 +148,7 @@ def phases(results: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
             *size,
             base,
             peak(safety),
-            *own,
+            *phase_times,
             times(live, safety),
             peak(live),
         ]
@@ -156,7 +156,7 @@ def phases(results: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
     return lines
 
 
-def comparison(results: Found) -> list[str]:
+def comparison(results: Results) -> list[str]:
     """All tools on one formula. For each fairness, the first row is Quorate with one worker."""
     lines = head(
         [

@@ -23,11 +23,11 @@ from attrs import frozen
 from tests.benchmarks.expected import Counts
 
 PEAK_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024
-"""What `ru_maxrss` counts in."""
+"""The unit of `ru_maxrss`."""
 
 
 WARMED_BYTES = 2 << 30
-"""How much memory is touched before a run: more than any search of the tables needs."""
+"""The amount of memory to touch before a run. It exceeds what any search in the tables needs."""
 
 TOUCH = """
 import mmap, sys
@@ -138,7 +138,7 @@ def measured(
 ) -> Process:
     """Run a command to its end, or kill it after `limit_s` seconds."""
     with tempfile.TemporaryFile("w+") as output, tempfile.TemporaryFile("w+") as errors:
-        began = time.perf_counter()
+        start = time.perf_counter()
         child = subprocess.Popen(
             command, cwd=cwd, env={**os.environ, **(env or {})}, stdout=output, stderr=errors
         )
@@ -149,7 +149,7 @@ def measured(
             _, status, usage = os.wait4(child.pid, 0)
         finally:
             watchdog.cancel()
-        wall_s = time.perf_counter() - began
+        wall_s = time.perf_counter() - start
         child.returncode = os.waitstatus_to_exitcode(status)
         output.seek(0)
         errors.seek(0)

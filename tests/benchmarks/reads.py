@@ -41,8 +41,8 @@ def main(seconds: float) -> None:
         for _ in range(3):
             before = sum(map(processor_s, processes))
             served = asyncio.run(load(reads, CLIENTS, seconds))
-            took = (sum(map(processor_s, processes)) - before) / (served.per_s * seconds)
-            print(f"{served.per_s:.0f} reads/s, median {served.median_ms:.1f} ms; {1000 * took:.2f} ms each")
+            cpu_s = (sum(map(processor_s, processes)) - before) / (served.per_s * seconds)
+            print(f"{served.per_s:.0f} reads/s, median {served.median_ms:.1f} ms; {1000 * cpu_s:.2f} ms each")
 
 
 if __name__ == "__main__":

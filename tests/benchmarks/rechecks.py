@@ -27,6 +27,6 @@ def section(*, runs: int, quick: bool) -> list[str]:
     for spec in SPECS[: 1 if quick else None]:
         commands = Command(f"check {spec} --no-larger-bounds", 0), Command(f"check {spec}", 0)
         rounds = [[command.run().wall_s for command in commands] for _ in range(runs)]
-        figures = *map(median, zip(*rounds, strict=True)), median(whole / main for main, whole in rounds)
+        figures = *map(median, zip(*rounds, strict=True)), median(total / main for main, total in rounds)
         lines.append(row([spec, *(f"{figure:.1f}" for figure in figures)]))
     return lines

@@ -64,14 +64,14 @@ def measure_handwritten(size: int) -> tuple[int, float]:
     rms = [RM(number) for number in range(1, size + 1)]
     start = State(Map.fill(rms, Phase.WORKING), None, frozenset(), frozenset())
     seen, queue, generated = {start}, [start], 1
-    began = time.perf_counter()
+    started = time.perf_counter()
     for state in queue:
         for successor in successors(state, rms):
             generated += 1
             if successor not in seen:
                 seen.add(successor)
                 queue.append(successor)
-    return len(seen), generated / (time.perf_counter() - began)
+    return len(seen), generated / (time.perf_counter() - started)
 
 
 def measure_checker(model: Model[Any]) -> tuple[int, float]:
@@ -80,9 +80,9 @@ def measure_checker(model: Model[Any]) -> tuple[int, float]:
     Refinements and temporal properties are left out: they cost several searches.
     """
     properties = [*(prop.name for prop in declare(model).properties), "deadlock_freedom"]
-    began = time.perf_counter()
+    start = time.perf_counter()
     result = check(model, properties=properties, engine="python", symmetry=False)
-    return result.states.distinct, result.states.generated / (time.perf_counter() - began)
+    return result.states.distinct, result.states.generated / (time.perf_counter() - start)
 
 
 def section(runs: int, *, quick: bool) -> list[str]:

@@ -78,7 +78,7 @@ SECTIONS = (
     "reference",
 )
 
-Found = list[tuple[Peer, list[Run]]]
+Results = list[tuple[Peer, list[Run]]]
 Reasons = list[tuple[Peer, str]]
 
 
@@ -141,9 +141,9 @@ def available(peers: Sequence[Peer], cache: Path) -> tuple[list[Peer], Reasons]:
     return ready, reasons
 
 
-def rounds(peers: Sequence[Peer], runs: int, *, quick: bool) -> Found:
+def rounds(peers: Sequence[Peer], runs: int, *, quick: bool) -> Results:
     """Run the peers in rounds, each of them once per round."""
-    results: Found = [(peer, []) for peer in peers]
+    results: Results = [(peer, []) for peer in peers]
     for number in range(1, runs + 1):
         for peer, past in results:
             progress(f"round {number}: {peer.name}, {peer.workers} worker(s), {peer.model}")

@@ -60,10 +60,10 @@ def time_restart(folder: Path) -> float:
     """Kill all nodes, and return the seconds from starting them until a write is committed."""
     for name in NODES:
         local.kill(folder, name)
-    began = time.perf_counter()
+    start = time.perf_counter()
     local.start(folder, settings.read(folder), NODES)
     write_once(folder)
-    return time.perf_counter() - began
+    return time.perf_counter() - start
 
 
 def measure_growth(folder: Path, sizes: tuple[int, ...], runs: int) -> list[str]:

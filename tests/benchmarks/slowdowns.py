@@ -86,7 +86,7 @@ def format_baselines(seconds: Mapping[Command, list[tuple[float, float]]], commi
     lines = head(["command", "baseline", f"ratio at {commit}", "ratio now"])
     for command, baseline in BASELINES.items():
         rounds = list(zip(seconds[command], seconds[baseline], strict=True))
-        ratios = (median(own[side] / other[side] for own, other in rounds) for side in (0, 1))
+        ratios = (median(current[side] / other[side] for current, other in rounds) for side in (0, 1))
         names = (f"`{candidate.arguments}`" for candidate in (command, baseline))
         lines.append(row([*names, *(f"{ratio:.2f}" for ratio in ratios)]))
     return lines

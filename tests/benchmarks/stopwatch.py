@@ -68,10 +68,10 @@ class Stopwatch:
         """The making of a graph."""
 
         def timed(*args: Any) -> Any:
-            began = time.perf_counter()
-            self.graph_began = self.graph_began or began
+            start = time.perf_counter()
+            self.graph_began = self.graph_began or start
             instance = make(*args)
-            self.graph_s += time.perf_counter() - began
+            self.graph_s += time.perf_counter() - start
             self.edges = args[0].edges
             return instance
 
@@ -81,9 +81,9 @@ class Stopwatch:
         """A search for a lasso."""
 
         def timed(*args: Any) -> Any:
-            began = time.perf_counter()
+            start = time.perf_counter()
             result = find(*args)
-            self.lassos_s.append(time.perf_counter() - began)
+            self.lassos_s.append(time.perf_counter() - start)
             return result
 
         return timed

@@ -66,7 +66,7 @@ async def writes(
     requests: Iterator[bytes],
     barrier: asyncio.Barrier,
     is_running: Callable[[], bool],
-    took: list[float],
+    latencies: list[float],
 ) -> None:
     """A client sends one write after another, once all are connected, and notes how long each write took."""
     reader, writer = await asyncio.open_connection(
@@ -74,31 +74,33 @@ async def writes(
     )
     await barrier.wait()
     while is_running():
-        began = time.perf_counter()
+        start = time.perf_counter()
         writer.write(next(requests))
         headers = (await reader.readuntil(b"\r\n\r\n")).lower()
         assert b" 200 " in headers[:15], headers
         body = await reader.readexactly(int(headers.partition(b"content-length: ")[2].partition(b"\r")[0]))
         assert store.acknowledgement in body, body
-        took.append(time.perf_counter() - began)
+        latencies.append(time.perf_counter() - start)
     writer.close()
 
 
 async def load(store: Store, clients: int, seconds: float) -> Served:
     """Let clients write, each one write at a time."""
-    took: list[float] = []
+    latencies: list[float] = []
     end, barrier = math.inf, asyncio.Barrier(clients + 1)
     tasks = [
         asyncio.create_task(
-            writes(store, store.own_writes(number), barrier, lambda: time.perf_counter() < end, took)
+            writes(store, store.own_writes(number), barrier, lambda: time.perf_counter() < end, latencies)
         )
         for number in range(clients)
     ]
     await barrier.wait()
     end = time.perf_counter() + seconds
     await asyncio.gather(*tasks)
-    took.sort()
-    return Served(len(took) / seconds, 1000 * median(took), 1000 * took[len(took) * 99 // 100])
+    latencies.sort()
+    return Served(
+        len(latencies) / seconds, 1000 * median(latencies), 1000 * latencies[len(latencies) * 99 // 100]
+    )
 
 
 def post(path: str, body: bytes, headers: str = "") -> bytes:
@@ -161,8 +163,8 @@ def etcd_node(
     folder: Path, name: str, peers: Mapping[str, str], clients: str, *, joins: bool = False
 ) -> subprocess.Popen[bytes]:
     """Start a node of etcd.  A node that joins begins without data, and shows the certificate of the first node."""
-    own = folder / (NODES[0] if joins else name)
-    tls_files = {"cert-file": own / "node.pem", "key-file": own / "node.key"}
+    directory = folder / (NODES[0] if joins else name)
+    tls_files = {"cert-file": directory / "node.pem", "key-file": directory / "node.key"}
     secure = {
         **tls_files,
         **{f"peer-{option}": file for option, file in tls_files.items()},
@@ -203,9 +205,9 @@ def outages(folder: Path, times: int) -> list[float]:
                 time.sleep(0.1)
             store.put("k", b"before")
             local.kill(folder, leads)
-            began = time.perf_counter()
+            start = time.perf_counter()
             store.put("k", b"%d" % number)
-            latencies.append(time.perf_counter() - began)
+            latencies.append(time.perf_counter() - start)
             local.start(folder, cluster, [*cluster.nodes])
     return latencies
 

@@ -36,7 +36,7 @@ def ratio(runs: Runs, other: Runs | None) -> str:
     if other is None:
         return NOTHING
     rounds = zip(runs, other, strict=True)
-    times = median(mine.per_second / theirs.per_second for mine, theirs in rounds)
+    times = median(run.per_second / theirs.per_second for run, theirs in rounds)
     return f"{times:.2f}" if times >= 0.1 else f"{times:.4f}"
 
 

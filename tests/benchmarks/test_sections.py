@@ -17,8 +17,8 @@ def test_a_ratio_compares_the_runs_of_one_round(tmp_path: Path, monkeypatch: pyt
     seconds = {"in memory": [30.0, 2.0, 1.0], "`--disk`, a tenth of the memory": [60.0, 8.0, 3.0]}
 
     def run(setup: large.Way, rms: int, cache: Path) -> tuple[Run, float]:
-        took = seconds.get(setup.name, [1.0]).pop()
-        return Run(two_phase(rms), took, took + 1, 5_000_000), took / 50
+        duration = seconds.get(setup.name, [1.0]).pop()
+        return Run(two_phase(rms), duration, duration + 1, 5_000_000), duration / 50
 
     monkeypatch.setattr(large.Way, "run", run)
     lines = large.section(tmp_path, runs=3, quick=True)

@@ -15,7 +15,7 @@ from tests.benchmarks.table import head, row
 LIMIT_S = 120
 JOBS = 2
 """Pairs measured at a time. One at a time, a round takes most of an hour."""
-SHOWN = 6
+MAX_LISTED = 6
 AIM = 3
 """A `diff` should take at most this multiple of the variant's `check`."""
 
@@ -41,7 +41,7 @@ def format_table(seconds: Mapping[Pair, list[tuple[float, float]]]) -> list[str]
         for pair, rounds in seconds.items()
     }
     checks, diffs, ratios = zip(*figures.values(), strict=True)
-    slowest = sorted(figures, key=lambda pair: -figures[pair][1])[:SHOWN]
+    slowest = sorted(figures, key=lambda pair: -figures[pair][1])[:MAX_LISTED]
     rows = [(f"median of {len(figures)}", tuple(map(median, (checks, diffs, ratios))))]
     rows += [(variant, figures[protocol, variant]) for protocol, variant in slowest]
     return [

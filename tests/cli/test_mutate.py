@@ -100,9 +100,9 @@ def test_the_report_ends_with_the_survivors() -> None:
 
 def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> None:
     """Otherwise a reader might assume that inherited methods were mutated too."""
-    elsewhere = (InheritedCoverage("raft", 24), InheritedCoverage("raft-reads", 3))
+    inherited = (InheritedCoverage("raft", 24), InheritedCoverage("raft-reads", 3))
     mutation = Mutation(
-        "layer", "steps", ((("nodes", 2),), (("nodes", 3),)), (NOTICED,), 1, elsewhere=elsewhere
+        "layer", "steps", ((("nodes", 2),), (("nodes", 3),)), (NOTICED,), 1, elsewhere=inherited
     )
     assert render(mutation).partition("\nPASS")[0] == (
         "layer\n"

@@ -41,10 +41,10 @@ def test_a_lasso_is_replayed_and_its_loop_shown_again(quorate, lock, lasso_file,
 def test_the_loop_that_is_shown_has_the_recorded_steps(quorate, lock, lasso_file):
     data = read_json(lasso_file)
     lines = quorate("replay", lock, lasso_file).stdout.splitlines()
-    begins = lines.index(f"the loop begins in state {data['loop']} and repeats forever")
+    loop_start = lines.index(f"the loop begins in state {data['loop']} and repeats forever")
     actions = [step["action"] for step in data["steps"]][data["loop"] + 1 :]
     action_names = [
-        line.split()[1].partition("(")[0] for line in lines[begins + 1 : begins + 1 + len(actions)]
+        line.split()[1].partition("(")[0] for line in lines[loop_start + 1 : loop_start + 1 + len(actions)]
     ]
     assert action_names == actions
 

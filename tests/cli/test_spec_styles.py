@@ -104,7 +104,7 @@ PROPERTIES = """
 """
 
 IN_PLACE = {"assign": "node.best = ", "close": "", "effects": "list"}
-WAYS = {
+STYLES = {
     "frozen": PROTOCOL.format(
         state="@frozen\nclass Local:",
         default="",
@@ -126,10 +126,10 @@ CHOICES = {"roles": 4}
 """Two choices of the host and two orders multiply the states."""
 
 
-@pytest.fixture(params=WAYS)
+@pytest.fixture(params=STYLES)
 def style(request, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    Path("auction.py").write_text(HEAD + WAYS[request.param] + PROPERTIES)
+    Path("auction.py").write_text(HEAD + STYLES[request.param] + PROPERTIES)
     yield request.param
     if Path("cluster").exists():
         local.stop(tmp_path / "cluster", ("n1", "n2", "n3"))
@@ -173,7 +173,7 @@ def test_liveness(style):
 @pytest.mark.parametrize("option", ["", "--any-size"])
 def test_proofs(style, option):
     command = f"{option} --no-deadlock --property nothing_is_forgotten"
-    size = "any" if option or "Bidder" in WAYS[style] else "this"  # node classes try any size first
+    size = "any" if option or "Bidder" in STYLES[style] else "this"  # node classes try any size first
     assert f"proved for {size} size" in run(f"prove auction.py {command}").splitlines()[-1]
     edit(*FORGETS)
     run(f"prove changed.py {command}", 1)
@@ -182,7 +182,9 @@ def test_proofs(style, option):
 def test_diff_names_the_method(style):
     edit(*FORGETS)
     output = run("diff auction.py changed.py", 1)
-    assert re.search(r"changed: (.*)", output)[1] == ("Bidder.bid" if "Bidder" in WAYS[style] else "request")
+    assert re.search(r"changed: (.*)", output)[1] == (
+        "Bidder.bid" if "Bidder" in STYLES[style] else "request"
+    )
 
 
 def test_rolling_upgrades(style):
@@ -199,7 +201,7 @@ def test_mutants(style):
     output = CliRunner().invoke(group, ["mutate", "auction.py", "--verbose"]).output
     killed = re.search(r"^killed.*?\n(?=\n|\S)", output, re.DOTALL | re.MULTILINE)[0]
     assert "`best: Durable` → `best: Volatile`" in killed
-    assert ("Bidder.bid" if "Bidder" in WAYS[style] else "Auction.request") in killed
+    assert ("Bidder.bid" if "Bidder" in STYLES[style] else "Auction.request") in killed
     assert not re.search("System|undecided", output)
 
 

@@ -120,10 +120,10 @@ def test_an_unknown_verdict_is_never_cached(check, tmp_path):
 def test_a_damaged_or_exchanged_entry_is_ignored(check, tmp_path):
     assert check() == (False, 0)
     (good,) = entries(tmp_path)
-    whole = good.read_bytes()
+    intact = good.read_bytes()
     assert check("-c", "most=1") == (False, 1)
     (bad,) = [entry for entry in entries(tmp_path) if entry != good]
-    for damaged in (b"", whole[:-1], whole[:40] + b"x" + whole[41:], bad.read_bytes()):
+    for damaged in (b"", intact[:-1], intact[:40] + b"x" + intact[41:], bad.read_bytes()):
         good.write_bytes(damaged)
         assert check() == (False, 0)
         assert check() == (True, 0)

@@ -115,15 +115,15 @@ class Faulty(Model[Count]):
 
 
 @pytest.mark.parametrize(
-    ("begins", "code"),
+    ("prefix", "code"),
     [
         ("Count(now=1 // 0)", "action/raises"),
         ("Count(now=9)", "state/outside-bounds"),
         ("3", "action/wrong-type"),
     ],
 )
-def test_a_faulty_initial_state_is_reported_as_in_a_check(begins: str, code: str, tmp_path: Path) -> None:
-    (tmp_path / "faulty.py").write_text(FAULTY.format(begins=begins))
+def test_a_faulty_initial_state_is_reported_as_in_a_check(prefix: str, code: str, tmp_path: Path) -> None:
+    (tmp_path / "faulty.py").write_text(FAULTY.format(begins=prefix))
     for command in (["explore", "--save", tmp_path / "run.html"], ["check"]):
         result = quorate(*command, tmp_path / "faulty.py")
         assert result.exit_code == 2

@@ -102,11 +102,11 @@ def test_the_comparison_shows_where_and_why_the_correct_protocol_diverges() -> N
     """The forgotten vote is the first difference. The reply that it causes cannot be delivered in correct Raft."""
     explorer = make_explorer("raft-forgets-vote")
     link = explorer.link_of_property("election_safety")
-    beside = explorer.beside({"run": link, "other": "raft"})
-    assert beside["differs"]["step"] < beside["parted"]["step"]
-    assert any("voted_for" in change["where"] for change in beside["differs"]["changes"])
-    assert "no such message is in flight" in beside["parted"]["why"][0]
-    assert [light for light in beside["lights"] if light["state"] == "violated"] == []
+    comparison = explorer.beside({"run": link, "other": "raft"})
+    assert comparison["differs"]["step"] < comparison["parted"]["step"]
+    assert any("voted_for" in change["where"] for change in comparison["differs"]["changes"])
+    assert "no such message is in flight" in comparison["parted"]["why"][0]
+    assert [light for light in comparison["lights"] if light["state"] == "violated"] == []
 
 
 def test_the_related_specs_of_a_variant_start_with_its_original() -> None:

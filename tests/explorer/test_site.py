@@ -98,11 +98,11 @@ def test_the_build_is_reproducible(site: Path, tmp_path: Path) -> None:
 
 @pytest.mark.external
 def test_the_site_contains_no_local_path_and_names_no_other_host(site: Path) -> None:
-    own = {str(Path.home()), ROOT, sys.prefix, gettempdir() + "/"} - {"/"}
+    local_paths = {str(Path.home()), ROOT, sys.prefix, gettempdir() + "/"} - {"/"}
     for file in [*site.iterdir(), *site.glob("recordings/*")]:
         if file.suffix in (".html", ".js", ".css", ".txt"):
             text = file.read_text()
-            assert not any(path in text for path in own)
+            assert not any(path in text for path in local_paths)
             assert "https://" not in text
     for name, data in files_in(site).items():
         assert not name.startswith("/")

@@ -198,7 +198,7 @@ def test_no_money_is_lost_under_faults_while_banks_forget(service: str, faults: 
     for seed in range(12):
         violation, run = wrong(subject, faults, seed)
         assert violation is None, f"seed {seed}"
-        forgot += any(getattr(noted, "forgotten", ()) for log in run.notes.logs.values() for noted in log)
+        forgot += any(getattr(record, "forgotten", ()) for log in run.notes.logs.values() for record in log)
         finished += run.finished
     assert forgot > 5
     assert finished > 5
@@ -309,9 +309,9 @@ def test_a_journal_that_forgets_a_pending_transfer_fails_validation() -> None:
     banks = forgetful(cluster())
     transfer(banks, 0, TWO)
     log = banks.journal.logs[RM(2)]
-    for index, noted in enumerate(log):
-        if getattr(noted, "after", None) == Local(Record.YES, frozenset()):
-            banks.journal.logs[RM(2)] = [*log[:index], evolve(noted, forgotten=(noted.instance,))]
+    for index, record in enumerate(log):
+        if getattr(record, "after", None) == Local(Record.YES, frozenset()):
+            banks.journal.logs[RM(2)] = [*log[:index], evolve(record, forgotten=(record.instance,))]
     result = validate(TWO.protocol, banks.journal.logs)
     assert isinstance(result, Unexplained)
     assert "which still has a pending timer" in result.why

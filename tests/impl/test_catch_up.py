@@ -93,13 +93,13 @@ def stored_snapshot(records):
 def test_an_unfinished_snapshot_of_an_earlier_version_is_discarded():
     """Commit 56017d89 wrote a first snapshot in several transactions, and marked it as unfinished until the last."""
     first, second = snapshot(range(10)), snapshot(range(5, 20))
-    whole = install_snapshot({}, first)
-    assert (stored_snapshot(whole), stored_snapshot(whole).configuration) == (first, LEARNS)
+    complete = install_snapshot({}, first)
+    assert (stored_snapshot(complete), stored_snapshot(complete).configuration) == (first, LEARNS)
     prefix = "state//snapshot/"
-    keys = [key for key in whole if key.startswith(prefix)]
+    keys = [key for key in complete if key.startswith(prefix)]
     assert len(keys) == 12
     for count in range(len(keys) + 1):
-        crashed = {f"{prefix}unfinished": b"", **{key: whole[key] for key in keys[:count]}}
+        crashed = {f"{prefix}unfinished": b"", **{key: complete[key] for key in keys[:count]}}
         assert stored_snapshot(crashed) == EMPTY
         assert install_snapshot(crashed, second) == install_snapshot({}, second)
 
@@ -180,13 +180,13 @@ def test_a_long_message_is_resent_if_its_reply_may_be_lost(secured, monkeypatch)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
 
     async def talk():
-        async with pair(secured) as (first, two, _):
+        async with pair(secured) as (first, second, _):
             first.links.send("n2", "", long)
-            await wait_until(lambda: two.heard)
+            await wait_until(lambda: second.heard)
             first.links.send("n2", "", long)
             assert first.links.traffic.sent == 1
-            two.links._frame_writers["n1"].end()
-            await wait_until(lambda: first.links.send("n2", "", long) or len(two.heard) == 2)
+            second.links._frame_writers["n1"].end()
+            await wait_until(lambda: first.links.send("n2", "", long) or len(second.heard) == 2)
 
     asyncio.run(talk())
 
@@ -198,11 +198,11 @@ def test_a_short_lived_connection_causes_no_resend(secured, monkeypatch):  # noq
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
 
     async def talk():
-        async with pair(secured) as (left, two, _):
+        async with pair(secured) as (left, second, _):
             left.links.send("n2", "", long)
-            await wait_until(lambda: two.heard)
+            await wait_until(lambda: second.heard)
             first = left.links._incoming["n2"]
-            call = asyncio.create_task(two.links._connect("n1"))
+            call = asyncio.create_task(second.links._connect("n1"))
             await wait_until(lambda: left.links._incoming["n2"] is not first)
             call.cancel()
             await wait_until(lambda: left.links._incoming.get("n2") in {None, first})

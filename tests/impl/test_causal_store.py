@@ -25,14 +25,14 @@ from specs.consistency.causal_snapshot_replica import Snapshot
 from specs.consistency.histories import Replica
 
 URL = "http://n1"
-PLACE = NodeConfig("n1", ("n1", "n2"), {"n1": URL}, Timing(), "token")
+CONFIG = NodeConfig("n1", ("n1", "n2"), {"n1": URL}, Timing(), "token")
 ME, OTHER = Replica(1), Replica(2)
 
 
 @asynccontextmanager
 async def replica(folder: Path) -> AsyncIterator[tuple[Host, httpx.AsyncClient]]:
     """Run one of two replicas, whose messages never reach the other, and yield it with a client."""
-    parts = assemble("causal-store", PLACE)
+    parts = assemble("causal-store", CONFIG)
     archive = Archive(parts.node.protocol, parts.node.me, parts.codec)
     disk = SQLiteDisk(folder)
     host = Host(
@@ -47,7 +47,7 @@ async def replica(folder: Path) -> AsyncIterator[tuple[Host, httpx.AsyncClient]]
     )
     runs = asyncio.create_task(host.run())
     transport = httpx.ASGITransport(parts.application(host))
-    headers = {"Authorization": f"Bearer {PLACE.token}"}
+    headers = {"Authorization": f"Bearer {CONFIG.token}"}
     try:
         async with httpx.AsyncClient(transport=transport, base_url=URL, headers=headers) as client:
             yield host, client

@@ -60,14 +60,14 @@ class Renewed(Listener):
 async def connected_pair(folder: Path) -> AsyncIterator[tuple[Renewed, Renewed]]:
     """Two nodes of a new cluster, which are connected."""
     make(folder, NODES, "store")
-    first, two = (Renewed(folder, name) for name in NODES)
-    for node in (first, two):
+    first, second = (Renewed(folder, name) for name in NODES)
+    for node in (first, second):
         await node.open()
     try:
-        await wait_until(lambda: first.links.connected() and two.links.connected())
-        yield first, two
+        await wait_until(lambda: first.links.connected() and second.links.connected())
+        yield first, second
     finally:
-        for node in (first, two):
+        for node in (first, second):
             await node.links.close()
 
 
@@ -80,16 +80,17 @@ def test_a_new_certificate_is_loaded_once_its_files_are_consistent(tmp_path: Pat
             first = left.secure.server
             await left.look()
             assert left.served == 0
-            mine, other = folder / "n1", folder / "n2"
-            shutil.copy(other / "node.pem", mine / "node.pem")
+            node_folder, other = folder / "n1", folder / "n2"
+            shutil.copy(other / "node.pem", node_folder / "node.pem")
             await left.look()
-            shutil.copy(other / "node.key", mine / "node.key")
+            shutil.copy(other / "node.key", node_folder / "node.key")
             await left.look()
             assert left.events("new certificates cannot be used") == ["the certificate belongs to n2"]
             assert (left.secure.server, left.served) == (first, 0)
-            shutil.copytree(other, mine, dirs_exist_ok=True)
+            shutil.copytree(other, node_folder, dirs_exist_ok=True)
             certificates.save(
-                *certificates.certify(certificates.load_authority(folder), "n1", ["localhost"]), mine / "node"
+                *certificates.certify(certificates.load_authority(folder), "n1", ["localhost"]),
+                node_folder / "node",
             )
             await left.look()
             assert len(left.events("takes over certificates")) == left.served == left.opened == 1
@@ -103,7 +104,7 @@ def test_an_authority_is_replaced_while_nodes_are_connected(tmp_path: Path) -> N
     folder = tmp_path / "cluster"
 
     async def replace() -> None:
-        async with connected_pair(folder) as (first, two):
+        async with connected_pair(folder) as (first, second):
             identity = certificates.identity(folder / AUTHORITY)
             with pytest.raises(CallError, match="no old certificate authority"):
                 authorities.drop_old_authority(folder, NODES)
@@ -120,10 +121,10 @@ def test_an_authority_is_replaced_while_nodes_are_connected(tmp_path: Path) -> N
             authorities.drop_old_authority(folder, NODES)
             await first.look()
             assert first.opened == 2
-            await wait_until(lambda: first.events("connection dropped") and not two.links.connected())
+            await wait_until(lambda: first.events("connection dropped") and not second.links.connected())
             assert not first.links.connected()  # two still presents its old certificate
-            await two.look()
-            await wait_until(lambda: first.links.connected() and two.links.connected())
+            await second.look()
+            await wait_until(lambda: first.links.connected() and second.links.connected())
             assert certificates.identity(folder / AUTHORITY) == identity
 
     asyncio.run(replace())

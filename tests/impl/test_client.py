@@ -24,12 +24,12 @@ from impl.services.store.client import StoreClient
 NODES = ("n1", "n2", "n3")
 
 Answer = Callable[[str], httpx.Response]
-"""What the node with a name answers."""
-Made = Callable[..., tuple[Client, list[str]]]
+"""The response of the node with a given name."""
+ClientFactory = Callable[..., tuple[Client, list[str]]]
 
 
 @pytest.fixture
-def client(tmp_path: Path) -> Made:
+def client(tmp_path: Path) -> ClientFactory:
     """A factory that returns a client of three fake nodes, and a list that records the nodes it contacts."""
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
@@ -60,13 +60,13 @@ def only_up(*up: str) -> Answer:
     return answer
 
 
-def test_two_of_three_nodes_are_a_majority(client: Made) -> None:
+def test_two_of_three_nodes_are_a_majority(client: ClientFactory) -> None:
     caller, contacted = client(only_up("n1", "n3"))
     assert [answer.status_code for answer in caller.majority("/v1/kv")] == [200, 200]
     assert contacted == [*NODES]
 
 
-def test_one_of_three_nodes_is_no_majority(client: Made) -> None:
+def test_one_of_three_nodes_is_no_majority(client: ClientFactory) -> None:
     caller, _ = client(only_up("n2"))
     with pytest.raises(Unanswered, match="1 of 3 nodes run, which is not a majority") as raised:
         caller.majority("/v1/kv")
@@ -81,7 +81,7 @@ def test_one_of_three_nodes_is_no_majority(client: Made) -> None:
     ],
 )
 def test_a_learner_does_not_count_towards_the_majority(
-    client: Made, role: str, runs: str, has_majority: bool
+    client: ClientFactory, role: str, runs: str, has_majority: bool
 ) -> None:
     """An interrupted `replace` leaves one under the name of the old node."""
 
@@ -92,13 +92,13 @@ def test_a_learner_does_not_count_towards_the_majority(
     assert (str(error).startswith(runs), error.has_majority) == (True, has_majority)
 
 
-def test_a_node_with_a_fault_does_not_count(client: Made) -> None:
+def test_a_node_with_a_fault_does_not_count(client: ClientFactory) -> None:
     caller, _ = client(lambda name: httpx.Response(200 if name == "n1" else 503, json={"role": "follower"}))
     with pytest.raises(Unanswered, match="a majority of the nodes must respond"):
         caller.majority("/v1/kv")
 
 
-def test_the_client_follows_a_redirect_and_remembers_the_leader(client: Made) -> None:
+def test_the_client_follows_a_redirect_and_remembers_the_leader(client: ClientFactory) -> None:
     def answer(name: str) -> httpx.Response:
         if name == "n3":
             return httpx.Response(200, text=name)
@@ -109,7 +109,7 @@ def test_the_client_follows_a_redirect_and_remembers_the_leader(client: Made) ->
     assert contacted == ["n1", "n3", "n3"]
 
 
-def test_a_write_that_may_have_taken_effect_is_not_retried(client: Made) -> None:
+def test_a_write_that_may_have_taken_effect_is_not_retried(client: ClientFactory) -> None:
     """This applies with `again=False`. A refused connection is still retried, since nothing was sent."""
 
     def answer(name: str) -> httpx.Response:
@@ -147,7 +147,7 @@ def test_an_export_during_an_upgrade_names_the_outdated_leader(
     assert "lost" not in result.stderr
 
 
-def test_a_node_without_a_listing_is_not_mistaken_for_a_follower(client: Made) -> None:
+def test_a_node_without_a_listing_is_not_mistaken_for_a_follower(client: ClientFactory) -> None:
     """Its router redirects to the same path with a slash."""
 
     def answer(name: str) -> httpx.Response:
@@ -187,7 +187,7 @@ def refuse_first(times: int) -> Answer:
 
 
 @pytest.mark.parametrize("method", ["persist", "majority"])
-def test_a_client_does_not_wait_for_nodes_that_are_not_running(client: Made, method: str) -> None:
+def test_a_client_does_not_wait_for_nodes_that_are_not_running(client: ClientFactory, method: str) -> None:
     """It gives up long before its timeout."""
     caller, _ = client(refuse_first(10**9), patience_s=10**9)
     with pytest.raises(Unanswered, match="0 of 3 nodes run") as raised:
@@ -196,7 +196,7 @@ def test_a_client_does_not_wait_for_nodes_that_are_not_running(client: Made, met
 
 
 def test_a_client_waits_for_local_nodes_that_are_starting(
-    client: Made, monkeypatch: pytest.MonkeyPatch
+    client: ClientFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("impl.cluster.client.ABSENT_S", 0)
     monkeypatch.setattr("impl.cluster.local.running", lambda folder, name: 7 if name == "n2" else None)
@@ -205,7 +205,9 @@ def test_a_client_waits_for_local_nodes_that_are_starting(
     assert len(contacted) == 21
 
 
-def test_a_client_waits_for_an_unreachable_node(client: Made, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_client_waits_for_an_unreachable_node(
+    client: ClientFactory, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """After a connection timeout, the client cannot tell whether the node is running."""
     monkeypatch.setattr("impl.cluster.client.ABSENT_S", 0)
     refuses = refuse_first(10**9)

@@ -336,8 +336,8 @@ def test_stop_works_on_nodes_that_are_still_starting(cluster: Path, tmp_path: Pa
     """Here one node failed to start. The error names it, gives the cause, and lists the nodes that are running."""
     folder = tmp_path / "other"
     make(folder, NODES, "store")
-    mine, taken = settings.read(folder), settings.read(cluster).nodes["n1"]
-    settings.write(folder, evolve(mine, nodes={**mine.nodes, "n1": taken}))
+    config, taken = settings.read(folder), settings.read(cluster).nodes["n1"]
+    settings.write(folder, evolve(config, nodes={**config.nodes, "n1": taken}))
     code, text = run("cluster", "start", cluster=folder)
     assert (code, "`n1` failed to start" in text, "in use" in text) == (2, True, True), text
     assert "on this machine: `n2`, `n3`" in text

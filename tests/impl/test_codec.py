@@ -131,7 +131,7 @@ def test_the_state_of_the_store_round_trips() -> None:
         [op.Get("a"), op.Swap("a", None, b"1"), op.Delete("a"), op.Acquire("l", "me", 5)], 1
     ):
         if serial == 1:
-            state, opened = machine.apply(state, op.Request(op.Open(), 1))
-            assert isinstance(opened, op.Opened)
-        state, _ = machine.apply(state, op.Request(operation, serial, opened.session, serial))
+            state, response = machine.apply(state, op.Request(op.Open(), 1))
+            assert isinstance(response, op.Opened)
+        state, _ = machine.apply(state, op.Request(operation, serial, response.session, serial))
     assert REQUESTS.unpack(REQUESTS.pack(state, machine.State), machine.State) == state

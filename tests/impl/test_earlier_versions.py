@@ -45,6 +45,6 @@ def test_a_node_that_cannot_decode_the_log_still_gets_heartbeats(new: Any, cover
 
 
 def test_an_old_node_gets_the_entries_before_the_first_that_it_cannot_decode() -> None:
-    whole = AppendEntries(1, 0, 0, (FIRST, FIRST), 4)
-    assert downgrade_message(whole) is whole
-    assert downgrade_message(evolve(whole, entries=(FIRST, FIRST, TRANSACTION, FIRST))) == whole
+    message = AppendEntries(1, 0, 0, (FIRST, FIRST), 4)
+    assert downgrade_message(message) is message
+    assert downgrade_message(evolve(message, entries=(FIRST, FIRST, TRANSACTION, FIRST))) == message

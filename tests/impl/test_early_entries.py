@@ -128,9 +128,9 @@ def test_journals_validate_when_a_leader_loses_an_entry_that_it_has_sent(tmp_pat
     journals = [tmp_path / name / FILE for name in NODES]
     text, code = explain(journals, None)
     assert code == 0, text
-    noted = journals[0].read_text()
-    assert '"early":true' in noted
-    journals[0].write_text(noted.replace('"early":true,', ""))
+    journal_text = journals[0].read_text()
+    assert '"early":true' in journal_text
+    journals[0].write_text(journal_text.replace('"early":true,', ""))
     text, code = explain(journals, None)
     assert (code, "Receive(sender=n1, message=AppendEntries" in text) == (1, True), text
 

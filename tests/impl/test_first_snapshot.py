@@ -46,8 +46,8 @@ def did(state: machine.State, operation: op.Operation, session: int = 0, serial:
 
 def old_state() -> machine.State:
     """Return a store with a session, a key, a counter and a lock."""
-    state, opened = did(machine.State(), op.Open())
-    state, _ = did(state, op.Put("key", b"value"), opened.session, 1)
+    state, response = did(machine.State(), op.Open())
+    state, _ = did(state, op.Put("key", b"value"), response.session, 1)
     state, _ = did(state, op.Add("counter", 5))
     state, _ = did(state, op.Acquire("lock", "ann", 60_000))
     return state  # type: ignore[no-any-return]
@@ -107,11 +107,11 @@ def test_two_clusters_with_the_same_state_have_no_revision_in_common() -> None:
     now = 1_800_000_000_000_000
     revision = next_revision(5, now) + 1000
     minute = 60_000_000
-    begins = sorted(
+    revisions = sorted(
         next_revision(revision, now + minutes * minute) for minutes in range(1, 30 * 24 * 60)
     )  # a month
-    assert begins[0] >= revision + MIN_GAP
-    assert all(later - earlier >= minute for earlier, later in pairwise(begins))
+    assert revisions[0] >= revision + MIN_GAP
+    assert all(later - earlier >= minute for earlier, later in pairwise(revisions))
 
 
 @pytest.mark.parametrize("now_us", [0, 1_800_000_000_000_000, 1 << 60], ids=["1970", "today", "far"])

@@ -45,13 +45,13 @@ def test_few_closed_connections_stay_frozen(pauses, monkeypatch, while_open):
     monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 3)
     ended, peak = WeakSet(), 0
     for _ in range(10):
-        connection, began = Cycle(), pauses.collections
+        connection, before = Cycle(), pauses.collections
         ended.add(connection)
         monkeypatch.setattr(gc_tuning, "PAUSE_S", while_open)
         gc.collect(0)
         monkeypatch.setattr(gc_tuning, "PAUSE_S", SLOW)
         del connection
-        pauses.connection_closed(began)
+        pauses.connection_closed(before)
         gc.collect(0)
         peak = max(peak, len(ended))
     assert 3 <= peak <= 4
@@ -71,8 +71,8 @@ def test_short_connections_cause_no_unfreeze(pauses, monkeypatch):
 def test_a_connection_that_a_snapshot_has_frozen_is_counted(pauses, monkeypatch):
     monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 0)
     monkeypatch.setattr(gc_tuning, "SHORT_PAUSES", pauses)
-    ended, began = WeakSet(), pauses.collections
+    ended, before = WeakSet(), pauses.collections
     with gc_tuning.long_lived_objects():
         ended.add(Cycle())
-    pauses.connection_closed(began)
+    pauses.connection_closed(before)
     assert not ended

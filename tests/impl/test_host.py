@@ -22,7 +22,7 @@ from tests.impl.store_nodes import CODEC, NAMES, store_parts
 
 COMMAND: Any = b"x" * (1 << 20)
 LONG = AppendEntries(1, 0, 0, (Entry(1, COMMAND),), 0)
-MOST = MAX_BYTES // len(COMMAND)
+MAX_COMMANDS = MAX_BYTES // len(COMMAND)
 
 
 def make_host(number: int, disk: SQLiteDisk, folder: Path) -> Host:
@@ -46,11 +46,11 @@ def test_the_inbox_of_a_slow_node_is_limited_in_bytes(
         peers = {name: Address("127.0.0.1", port) for name, port in ports}
         disks = [SQLiteDisk(tmp_path / name) for name in peers]
         hosts = [make_host(number, disk, tmp_path) for number, disk in enumerate(disks, 1)]
-        first, two = (
+        first, second = (
             Links(name, peers, Security(None, None), CODEC, Message, host, lambda *_, **__: None)
             for name, host in zip(peers, hosts, strict=True)
         )
-        for links in (first, two):
+        for links in (first, second):
             await links.open(peers[links.me])
 
         async def send(times: int) -> None:
@@ -60,16 +60,16 @@ def test_the_inbox_of_a_slow_node_is_limited_in_bytes(
 
         try:
             async with asyncio.timeout(60):
-                while two.traffic.received < MOST:
+                while second.traffic.received < MAX_COMMANDS:
                     await send(1)
                 await send(50)
-                assert two.traffic.received == MOST
-                assert len(await hosts[1].inputs()) == MOST
-                while two.traffic.received == MOST:
+                assert second.traffic.received == MAX_COMMANDS
+                assert len(await hosts[1].inputs()) == MAX_COMMANDS
+                while second.traffic.received == MAX_COMMANDS:
                     await send(1)
         finally:
             await first.close()
-            await two.close()
+            await second.close()
             for disk in disks:
                 disk.close()
 

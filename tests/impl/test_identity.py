@@ -62,11 +62,11 @@ def test_a_node_that_lost_its_data_is_refused_by_all_that_knew_it(
     cluster: tuple[Machine, Machine, Machine],
 ) -> None:
     """The refusal survives a restart on either side."""
-    first, two, three = cluster
-    meet(first, two, three)
+    first, second, third = cluster
+    meet(first, second, third)
     assert [machine.status() for machine in cluster] == [{}] * 3
     wiped = Machine("n2", "new")
-    for other in (first, three):
+    for other in (first, third):
         other.restart()
         with pytest.raises(DataLost, match=LOST):
             other.hears(wiped)
@@ -80,54 +80,54 @@ def test_a_node_that_lost_its_data_is_refused_by_all_that_knew_it(
 
 def test_restoring_the_old_folder_ends_the_refusal(cluster: tuple[Machine, Machine, Machine]) -> None:
     """The new incarnation never took part, so the old one has missed nothing."""
-    first, two, three = cluster
-    meet(first, two, three)
+    first, second, third = cluster
+    meet(first, second, third)
     wiped = Machine("n2", "new")
-    for other in (first, three, first):
+    for other in (first, third, first):
         with pytest.raises(DataLost):
             other.hears(wiped)
         with pytest.raises(DataLost):
             wiped.hears(other)
-    meet(first, two, three)
+    meet(first, second, third)
     assert [machine.status() for machine in cluster] == [{}] * 3
 
 
 def test_nodes_pass_on_the_incarnations_that_they_know(cluster: tuple[Machine, Machine, Machine]) -> None:
     """So a node that never met the old incarnation still detects the data loss."""
-    first, two, three = cluster
-    meet(first, two)
+    first, second, third = cluster
+    meet(first, second)
     assert first.status() == {"unguarded": {"n3": "has not been seen yet"}}
-    three.hears(first)  # and two is down
+    third.hears(first)  # and `second` is down
     with pytest.raises(DataLost, match=LOST):
-        three.hears(Machine("n2", "new"))
+        third.hears(Machine("n2", "new"))
 
 
 def test_the_status_lists_nodes_that_have_not_seen_all_others(
     cluster: tuple[Machine, Machine, Machine],
 ) -> None:
-    first, two, three = cluster
-    meet(first, two)
-    first.hears(three)
+    first, second, third = cluster
+    meet(first, second)
+    first.hears(third)
     gaps = {"n2": "has not seen n3 yet", "n3": "has not seen n1, n2 yet"}
     assert first.status() == {"unguarded": gaps}
-    three.hears(first)
-    first.hears(three)
+    third.hears(first)
+    first.hears(third)
     assert first.status() == {"unguarded": {"n2": "has not seen n3 yet"}}
-    two.hears(three)
-    first.hears(two)
+    second.hears(third)
+    first.hears(second)
     assert first.status() == {}
 
 
 def test_two_incarnations_that_took_part_are_both_refused(cluster: tuple[Machine, Machine, Machine]) -> None:
     """Each lacks what the other has acknowledged, so it does not matter which is older."""
-    first, two, three = cluster
-    meet(first, two)
+    first, second, third = cluster
+    meet(first, second)
     wiped = Machine("n2", "new")
-    meet(wiped, three)  # `three` never met the old incarnation
-    three.hears(first)
-    assert str(three.identities.refusal("n2")) == LOST
-    first.hears(three)
-    for memory in (two, wiped):
+    meet(wiped, third)  # `third` never met the old incarnation
+    third.hears(first)
+    assert str(third.identities.refusal("n2")) == LOST
+    first.hears(third)
+    for memory in (second, wiped):
         with pytest.raises(DataLost, match=LOST):
             first.hears(memory)
 
@@ -136,24 +136,24 @@ def test_a_refused_node_can_be_replaced(
     cluster: tuple[Machine, Machine, Machine],
 ) -> None:
     """The replacement has a new label, so the old incarnation does not count against it."""
-    first, two, three = cluster
-    meet(first, two, three)
+    first, second, third = cluster
+    meet(first, second, third)
     with pytest.raises(DataLost, match=LOST):
         first.hears(Machine("n2", "new"))
     new = Machine("n2.4", "d")
-    meet(first, new, three)
-    assert (first.identities.born("n2.4"), three.identities.born("n2.4")) == ("d", "d")
+    meet(first, new, third)
+    assert (first.identities.born("n2.4"), third.identities.born("n2.4")) == ("d", "d")
     assert first.identities.status(("n1", "n2.4", "n3")) == {}
     with pytest.raises(DataLost, match=r"n2\.4 has lost its data: quorate cluster replace n2$"):
-        three.hears(Machine("n2.4", "e"))
+        third.hears(Machine("n2.4", "e"))
     refused = {"n2": "has lost its data: quorate cluster replace n2"}
-    assert three.identities.status(("n1", "n2.4", "n3")) == {"refused": refused}
+    assert third.identities.status(("n1", "n2.4", "n3")) == {"refused": refused}
 
 
 def test_a_malformed_introduction_is_rejected(cluster: tuple[Machine, Machine, Machine]) -> None:
     """The receiver records nothing from it."""
-    first, two, _ = cluster
-    introduction = two.identities.introduction(NODES)
+    first, second, _ = cluster
+    introduction = second.identities.introduction(NODES)
     for wrong, reason in (
         (evolve(introduction, cluster="theirs"), "another cluster"),
         (evolve(introduction, known={}), "did not send its own identity in the handshake"),
@@ -177,10 +177,10 @@ def test_unknown_fields_in_an_introduction_are_ignored(cluster: tuple[Machine, M
 
 def test_an_introduction_grows_linearly_with_the_number_of_former_nodes(cluster):
     """One node is replaced a hundred times. The incarnation of each former node is still remembered."""
-    first, two, _ = cluster
+    first, second, _ = cluster
     sizes = []
     for number in range(4, 104):
-        meet(first, two, Machine(f"n3.{number}", f"{number:016x}"))
+        meet(first, second, Machine(f"n3.{number}", f"{number:016x}"))
         sizes.append(len(first.identities.introduction(("n1", "n2", f"n3.{number}")).packed()))
     assert sizes[-1] < 2.2 * sizes[49]
     assert sizes[-1] * 200 < MAX_INTRODUCTION

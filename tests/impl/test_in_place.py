@@ -28,7 +28,7 @@ from specs.reference.two_phase_commit import ReferenceTwoPhaseCommit
 from tests.lang.test_node_runner import Sharing
 
 
-class Hosted:
+class HostedNode:
     """One node with its disk, as a host without a journal runs it."""
 
     def __init__(self, model, me, *, keeps_states=False):
@@ -62,7 +62,7 @@ def test_random_runs_agree_with_the_simulator_and_the_checker(cls, monkeypatch):
     monkeypatch.setattr(archive, "MIN_PATCHED", 0)
     model, rng = cls(nodes=3), Random(0)
     checker, simulator = isolate(model), Runners(model)
-    hosts = {me: Hosted(model, me) for me in sorted(model.every(NodeId), key=repr)}
+    hosts = {me: HostedNode(model, me) for me in sorted(model.every(NodeId), key=repr)}
     states, in_flight, received = {me: checker.start(me, checker.boot(me))[0] for me in hosts}, [], 0
     for _ in range(500):
         me, roll = rng.choice([*hosts]), rng.random()
@@ -198,7 +198,7 @@ def compare(batches, *, tracks=True, keeps_states=False):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(archive, "MIN_PATCHED", 0)
         patch.setattr(in_place, "find_tracking_obstacle", lambda model: None if tracks else "a reason")
-        checker, host = isolate(model), Hosted(model, me, keeps_states=keeps_states)
+        checker, host = isolate(model), HostedNode(model, me, keeps_states=keeps_states)
         state, expected, taken = model.boot(me), [], []
         for codes in batches:
             for code in codes:
@@ -248,7 +248,7 @@ def test_each_statement_agrees_with_the_checker(group):
     ],
 )
 def test_a_failed_step_is_dropped_whole(mistake):
-    host = Hosted(Interpreting(), NodeId(1))
+    host = HostedNode(Interpreting(), NodeId(1))
     before = deepcopy(host.state)
     code = f"s.numbers.append(9)\ndel s.table[1]\ns.groups[0].clear()\ns.cell.value = 5\n{mistake}"
     assert not host.handle(Request(Run(code))).steps
@@ -275,7 +275,7 @@ def test_the_work_of_a_step_does_not_depend_on_the_size_of_the_state(code, monke
     monkeypatch.setattr(
         in_place, "find_tracking_obstacle", lambda model: None
     )  # the modules of the tests are no spec
-    host = Hosted(Interpreting(), NodeId(1))
+    host = HostedNode(Interpreting(), NodeId(1))
     fill_all = "R = range(2000)\ns.numbers, s.members, s.table = [*R], {*R}, dict.fromkeys(R, 0)"
     host.handle(
         Request(Run(f"{fill_all}\ns.groups, s.cells = {{i: [] for i in R}} | {{0: [*R]}}, [Cell()] * 2000"))
@@ -290,7 +290,7 @@ def test_the_work_of_a_step_does_not_depend_on_the_size_of_the_state(code, monke
 
 
 def test_a_log_that_only_grows_is_not_written_again():
-    host, leader = Hosted(ReferenceRaft(nodes=2), NodeId(1)), NodeId(2)
+    host, leader = HostedNode(ReferenceRaft(nodes=2), NodeId(1)), NodeId(2)
     for index in range(300):
         written = host.written
         entry = Entry(1, Write(index, "x" * 100))
@@ -301,7 +301,7 @@ def test_a_log_that_only_grows_is_not_written_again():
 
 
 def test_the_records_of_a_queue_do_not_grow():
-    host = Hosted(Interpreting(), NodeId(1))
+    host = HostedNode(Interpreting(), NodeId(1))
     host.handle(Request(Run("s.numbers = [*range(1000, 1500)]")))
     for _ in range(500):
         host.handle(Request(Run("s.numbers.append(2000)")))
@@ -343,7 +343,7 @@ def test_code_that_bypasses_the_methods_of_a_list_loses_no_change(imports, state
     helper = "from heapq import heapreplace\ndef replace(items, value):\n    heapreplace(items, value)\n"
     (tmp_path / "heap_helper.py").write_text(helper)
     (tmp_path / "queues.py").write_text(HEAP.format(imports=imports, statement=statement))
-    host = Hosted(find_protocol(str(tmp_path / "queues.py"))(), NodeId(1))
+    host = HostedNode(find_protocol(str(tmp_path / "queues.py"))(), NodeId(1))
     host.handle(Request(host.types.command(1)))
     host.restart()
     assert host.state.items == [1, 6]
@@ -356,7 +356,7 @@ def test_ordinary_code_is_tracked(tmp_path):
     imports = "from quorate import *\nimport empty_package  # no heapq here"
     statement = "assert type(request) is Push and set(self.items) != set(dict.fromkeys([]))"
     (tmp_path / "plain_queues.py").write_text(HEAP.format(imports=imports, statement=statement))
-    host = Hosted(find_protocol(str(tmp_path / "plain_queues.py"))(), NodeId(1))
+    host = HostedNode(find_protocol(str(tmp_path / "plain_queues.py"))(), NodeId(1))
     assert find_bypass([host.types.state, Server]) is None
 
 
@@ -412,7 +412,7 @@ class Replacing(System[Replacer]):
 )
 def test_a_value_replaces_one_that_is_only_equal(code):
     model, me = Replacing(), NodeId(1)
-    host, checker, state = Hosted(model, me), isolate(model), model.boot(me)
+    host, checker, state = HostedNode(model, me), isolate(model), model.boot(me)
     for request in (Run("s.itemised = (Put(1),)"), Run(code)):
         state, effects = checker.request(me, state, request)
         (step,) = host.handle(Request(request)).steps
@@ -433,7 +433,7 @@ def test_a_value_replaces_one_that_is_only_equal(code):
     ],
 )
 def test_only_values_that_read_back_skip_the_encoding(message):
-    types = Hosted(ReferenceRaft(), NodeId(1)).types
+    types = HostedNode(ReferenceRaft(), NodeId(1)).types
     exact, valid = ExactType(types.codec, types.effects), AppendEntries(1, 0, 0, Entry(1, Write(0, "x")), 0)
     assert exact.accepts((Send(NodeId(2), valid), SetTimer("election")))
     assert not any(

@@ -27,9 +27,9 @@ def write(disk: SQLiteDisk, *numbers: int) -> None:
 def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SQLiteDisk]:
     """A disk that checkpoints its write-ahead log every few writes."""
     monkeypatch.setattr(disks, "MAX_LOG", 200_000)
-    opened = SQLiteDisk(tmp_path / "disk", ME)
-    yield opened
-    opened.close()
+    disk = SQLiteDisk(tmp_path / "disk", ME)
+    yield disk
+    disk.close()
 
 
 def copy_as_if_killed(disk: SQLiteDisk, folder: Path) -> Path:
@@ -40,11 +40,11 @@ def copy_as_if_killed(disk: SQLiteDisk, folder: Path) -> Path:
 
 def latest(folder: Path) -> bytes:
     """Open the files as a starting node does, and return the last write."""
-    opened = SQLiteDisk(folder, ME)
+    disk = SQLiteDisk(folder, ME)
     try:
-        return opened.load()["latest"]
+        return disk.load()["latest"]
     finally:
-        opened.close()
+        disk.close()
 
 
 def look(folder: Path) -> None:
@@ -93,7 +93,7 @@ def restore_old_database(folder: Path, older: Path) -> None:
     shutil.copy(older / "node.db", folder)
 
 
-HARM = {
+DAMAGE = {
     "the log is deleted": (remove("node.db-wal"), "is missing recent writes"),
     "the log and the count": (remove("node.db-wal", "node.db-writes"), "node.db-writes is missing"),
     "the count": (remove("node.db-writes"), "node.db-writes is missing"),
@@ -107,7 +107,7 @@ HARM = {
 }
 
 
-@pytest.mark.parametrize("damage", HARM)
+@pytest.mark.parametrize("damage", DAMAGE)
 @pytest.mark.parametrize("writes", [5, 21])
 def test_a_node_that_has_lost_writes_refuses_to_start(
     damage: str, writes: int, disk: SQLiteDisk, tmp_path: Path
@@ -118,8 +118,8 @@ def test_a_node_that_has_lost_writes_refuses_to_start(
     older = copy_as_if_killed(disk, tmp_path / "older")
     disk.write({f"old {number}": b"y" * 1000 for number in range(20)})
     write(disk, *range(writes, writes + 17))
-    folder, whole = copy_as_if_killed(disk, tmp_path / "killed"), copy_as_if_killed(disk, tmp_path / "whole")
-    do, expected = HARM[damage]
+    folder, intact = copy_as_if_killed(disk, tmp_path / "killed"), copy_as_if_killed(disk, tmp_path / "whole")
+    do, expected = DAMAGE[damage]
     do(folder, older)
     before = {file.name: file.read_bytes() for file in folder.iterdir()}
     for _ in range(2):
@@ -127,7 +127,7 @@ def test_a_node_that_has_lost_writes_refuses_to_start(
             SQLiteDisk(folder, ME)
     after = {file.name: file.read_bytes() for file in folder.iterdir() if file.name != "node.db-shm"}
     assert after == before
-    for file in whole.iterdir():
+    for file in intact.iterdir():
         shutil.copy(file, folder)
     assert latest(folder) == b"%d" % (writes + 16)
 
@@ -232,12 +232,12 @@ def test_a_database_is_refused_by_another_node_or_cluster(disk: SQLiteDisk, tmp_
 
 def test_only_the_owner_of_a_database_may_read_it(tmp_path: Path) -> None:
     """The permissions do not depend on the umask."""
-    opened = SQLiteDisk(tmp_path / "disk", ME)
-    write(opened, 1)
+    disk = SQLiteDisk(tmp_path / "disk", ME)
+    write(disk, 1)
     modes = {
-        file.name: file.stat().st_mode & 0o777 for file in [opened.path.parent, *opened.path.parent.iterdir()]
+        file.name: file.stat().st_mode & 0o777 for file in [disk.path.parent, *disk.path.parent.iterdir()]
     }
-    opened.close()
+    disk.close()
     assert modes.pop("disk") == 0o700
     assert len(modes) == 4
     assert set(modes.values()) == {0o600}

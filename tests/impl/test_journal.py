@@ -278,7 +278,7 @@ def test_an_instance_has_exactly_one_start_event_after_each_boot(tmp_path: Path)
     parts = parts_of("n1")
     script, me = parts.script(), parts.node.me
     log = journal_reader.read(tmp_path / "n1" / FILE, script)
-    starts = [index for index, noted in enumerate(log) if getattr(noted, "event", None) == Start()]
+    starts = [index for index, record in enumerate(log) if getattr(record, "event", None) == Start()]
 
     def judged(altered: list[JournalEntry]) -> Any:
         return validate(parts.node.protocol, {me: altered}, script.digest)

@@ -49,7 +49,7 @@ def test_a_partitioned_leader_answers_no_read(tmp_path: Path) -> None:
         await hosts.start(*NODES, journal=False)
         await hosts.elect("n1")
         await hosts.put("n1", "k", b"old")
-        cut_off, log = hosts.up.pop("n1"), Said()
+        cut_off, log = hosts.up.pop("n1"), ResponseRecorder()
         cut_off.submit(Input("", Request(Read()), log))
         while (leads := leader_of(hosts, "n2", "n3")) is None:
             for name in ("n2", "n3"):
@@ -70,7 +70,7 @@ def leader_of(hosts: Hosts, *names: str) -> str | None:
     return next((name for name in names if hosts.state(name).role is Role.LEADER), None)
 
 
-class Said:
+class ResponseRecorder:
     """Records a node's responses to a client."""
 
     def __init__(self) -> None:

@@ -117,27 +117,27 @@ async def wait_until(condition: Any) -> None:
 async def pair(secured: dict[str, Security]) -> AsyncIterator[tuple[Listener, Listener, Address]]:
     """Two nodes that are connected."""
     peers = {name: Address("127.0.0.1", port) for name, port in zip(("n1", "n2"), free_ports(2), strict=True)}
-    first, two = (Listener(name, peers, secured[name]) for name in peers)
-    for listener in (first, two):
+    first, second = (Listener(name, peers, secured[name]) for name in peers)
+    for listener in (first, second):
         await listener.links.open(peers[listener.links.me])
     try:
-        await wait_until(lambda: first.links.connected() and two.links.connected())
-        yield first, two, peers["n2"]
+        await wait_until(lambda: first.links.connected() and second.links.connected())
+        yield first, second, peers["n2"]
     finally:
         await first.links.close()
-        await two.links.close()
+        await second.links.close()
 
 
 def test_messages_arrive_with_the_name_of_their_sender(secured: dict[str, Security]) -> None:
     """They arrive in order, in both directions."""
 
     async def talk() -> None:
-        async with pair(secured) as (first, two, _):
+        async with pair(secured) as (first, second, _):
             first.links.send("n2", "", VOTE)
             first.links.send("n2", "t7", evolve(VOTE, term=2))
-            two.links.send("n1", "", VOTE)
-            await wait_until(lambda: len(two.heard) == 2 and len(first.heard) == 1)
-            assert two.heard == [("n1", "", VOTE), ("n1", "t7", evolve(VOTE, term=2))]
+            second.links.send("n1", "", VOTE)
+            await wait_until(lambda: len(second.heard) == 2 and len(first.heard) == 1)
+            assert second.heard == [("n1", "", VOTE), ("n1", "t7", evolve(VOTE, term=2))]
             assert first.heard == [("n2", "", VOTE)]
 
     asyncio.run(talk())
@@ -147,13 +147,13 @@ def test_a_node_connects_again_after_it_has_closed_all_connections(secured: dict
     """A node closes its connections when a certificate authority is dropped."""
 
     async def talk() -> None:
-        async with pair(secured) as (first, two, _):
+        async with pair(secured) as (first, second, _):
             await first.links.close()
             assert not first.links.connected()
             await first.links.open(first.links._peers["n1"])
-            await wait_until(lambda: first.links.connected() and two.links.connected())
+            await wait_until(lambda: first.links.connected() and second.links.connected())
             first.links.send("n2", "", VOTE)
-            await wait_until(lambda: two.heard)
+            await wait_until(lambda: second.heard)
 
     asyncio.run(talk())
 
@@ -167,14 +167,14 @@ def test_a_node_of_an_earlier_version_gets_only_messages_that_it_knows(
         monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
-        async with pair(secured) as (first, two, _):
+        async with pair(secured) as (first, second, _):
             first.links._downgrade = lambda message, level: None if message == VOTE else message
-            await wait_until(lambda: two.links.connected() and bool(first.links.released) is earlier)
+            await wait_until(lambda: second.links.connected() and bool(first.links.released) is earlier)
             first.links.send("n2", "", VOTE)
             first.links.send("n2", "", AppendEntries(1, 0, 0, (), 0))
-            await wait_until(lambda: len(two.heard) == 2 - earlier)
-            assert isinstance(two.heard[-1][2], AppendEntries)
-            await two.links.close()
+            await wait_until(lambda: len(second.heard) == 2 - earlier)
+            assert isinstance(second.heard[-1][2], AppendEntries)
+            await second.links.close()
             await wait_until(lambda: not first.links.released)
 
     asyncio.run(talk())
@@ -187,9 +187,9 @@ def test_a_node_of_an_earlier_version_is_disconnected_in_both_directions(
     monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
-        async with pair(secured) as (first, two, _):
+        async with pair(secured) as (first, second, _):
             await wait_until(lambda: first.links.released)
-            two.links.set_peers({})
+            second.links.set_peers({})
             await wait_until(lambda: not first.links.released)
             assert not first.links.connected()
 
@@ -210,19 +210,19 @@ def test_a_long_message_shows_liveness_and_is_not_resent_at_once(
         monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
-        async with pair(secured) as (first, two, _):
+        async with pair(secured) as (first, second, _):
             first.links.send("n2", "", snapshot)
             first.links.send("n2", "", VOTE)
             first.links.send("n2", "", snapshot)  # the first copy is still being sent
-            await wait_until(lambda: len(two.heard) == 2 - earlier)
-            parts = two.signs
+            await wait_until(lambda: len(second.heard) == 2 - earlier)
+            parts = second.signs
             assert parts >= 48
             first.links.send("n2", "", snapshot)
-            await wait_until(lambda: two.signs > parts)
+            await wait_until(lambda: second.signs > parts)
             first.links.send("n2", "", VOTE)
-            await wait_until(lambda: len(two.heard) == 3 - earlier)
+            await wait_until(lambda: len(second.heard) == 3 - earlier)
             whole, vote = ("n1", "", snapshot), ("n1", "", VOTE)
-            assert two.heard == ([whole, vote] if earlier else [vote, whole, vote])
+            assert second.heard == ([whole, vote] if earlier else [vote, whole, vote])
             assert first.links.traffic.lost == 2 + earlier
 
     asyncio.run(talk())
@@ -254,14 +254,14 @@ def test_a_node_that_has_lost_its_disk_is_refused(secured: dict[str, Security]) 
         return left, two
 
     known: dict[str, Any] = {}
-    first, two = asyncio.run(talk(known))
-    assert (first.heard, two.halted) == ([("n2", "", VOTE)], False)
-    first, two = asyncio.run(talk({}))
-    assert (first.heard, two.halted) == ([], True)
+    first, second = asyncio.run(talk(known))
+    assert (first.heard, second.halted) == ([("n2", "", VOTE)], False)
+    first, second = asyncio.run(talk({}))
+    assert (first.heard, second.halted) == ([], True)
     assert first.links.identity_status()["refused"] == {"n2": reason.removeprefix("n2 ")}
-    assert two.links.identity_status()["role"] == "refused"
-    first, two = asyncio.run(talk(known))
-    assert (first.heard, two.halted) == ([("n2", "", VOTE)], False)
+    assert second.links.identity_status()["role"] == "refused"
+    first, second = asyncio.run(talk(known))
+    assert (first.heard, second.halted) == ([("n2", "", VOTE)], False)
 
 
 def add_lengths(*frames: bytes) -> bytes:
@@ -295,18 +295,18 @@ def test_hostile_input_is_dropped_with_one_log_line(name: str, secured: dict[str
     sent, reason = HOSTILE[name]
 
     async def attack() -> None:
-        async with pair(secured) as (first, two, address):
+        async with pair(secured) as (first, second, address):
             reader, writer = await asyncio.open_connection(
                 address.host, address.port, ssl=secured["n1"].client, server_hostname="n2"
             )
             writer.write(sent)
-            await wait_until(lambda: two.warnings() or reader.at_eof())
-            (warning,) = two.warnings()
+            await wait_until(lambda: second.warnings() or reader.at_eof())
+            (warning,) = second.warnings()
             assert reason in warning
             writer.close()
             first.links.send("n2", "", VOTE)
-            await wait_until(lambda: two.heard)
-            assert two.heard == [("n1", "", VOTE)]
+            await wait_until(lambda: second.heard)
+            assert second.heard == [("n1", "", VOTE)]
 
     asyncio.run(attack())
 
@@ -391,16 +391,16 @@ def test_a_closed_connection_is_reestablished(secured: dict[str, Security]) -> N
     """Messages that were sent in the meantime are dropped and counted."""
 
     async def talk() -> None:
-        async with pair(secured) as (first, two, address):
-            await two.links.close()
+        async with pair(secured) as (first, second, address):
+            await second.links.close()
             await wait_until(lambda: not first.links.connected())
             first.links.send("n2", "", VOTE)
             assert first.links.traffic.lost == 1
-            await two.links.open(address)
-            await wait_until(lambda: first.links.connected() and two.links.connected())
+            await second.links.open(address)
+            await wait_until(lambda: first.links.connected() and second.links.connected())
             first.links.send("n2", "", VOTE)
-            two.links.send("n1", "", VOTE)
-            await wait_until(lambda: two.heard and first.heard)
+            second.links.send("n1", "", VOTE)
+            await wait_until(lambda: second.heard and first.heard)
 
     asyncio.run(talk())
 
@@ -410,12 +410,12 @@ def test_no_message_overtakes_a_large_one_on_an_ordered_link(secured: dict[str, 
     large = AppendEntries(1, 0, 0, (Entry(1, command),), 0)
 
     async def talk() -> None:
-        async with pair(secured) as (first, two, _):
+        async with pair(secured) as (first, second, _):
             first.links.is_ordered = True
             first.links.send("n2", "", large)
             first.links.send("n2", "", VOTE)
-            await wait_until(lambda: two.heard)
-            assert two.heard == [("n1", "", large)]
+            await wait_until(lambda: second.heard)
+            assert second.heard == [("n1", "", large)]
 
     asyncio.run(talk())
 
@@ -427,16 +427,16 @@ def test_a_node_with_a_full_inbox_closes_its_connections(
     monkeypatch.setattr(inbox, "BUSY_S", 0.01)
 
     async def talk() -> None:
-        async with pair(secured) as (first, two, _):
-            two.free.clear()
+        async with pair(secured) as (first, second, _):
+            second.free.clear()
             first.links.send("n2", "", VOTE)  # the reader was already waiting for this one
-            await wait_until(lambda: any("buffer space" in line.get("why", "") for line in two.lines))
-            two.heard.clear()
-            two.free.set()
+            await wait_until(lambda: any("buffer space" in line.get("why", "") for line in second.lines))
+            second.heard.clear()
+            second.free.set()
 
             def heard() -> bool:
                 first.links.send("n2", "", VOTE)
-                return bool(two.heard)
+                return bool(second.heard)
 
             await wait_until(heard)
 

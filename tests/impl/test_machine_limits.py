@@ -89,9 +89,9 @@ sys.stdin.read()
 
 def test_a_database_that_another_program_has_open_is_refused(tmp_path: Path) -> None:
     """For example, `sqlite3` may be running in another terminal."""
-    opened = SQLiteDisk(tmp_path)
-    opened.write({"a": b"1"})
-    opened.close()
+    disk = SQLiteDisk(tmp_path)
+    disk.write({"a": b"1"})
+    disk.close()
     command = [sys.executable, "-c", LOOKS, str(tmp_path / "node.db")]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
         assert other.stdout
@@ -157,7 +157,7 @@ def test_clusters_get_distinct_ports(tmp_path: Path, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(ports.tempfile, "gettempdir", lambda: str(tmp_path))
     with ProcessPoolExecutor(3) as pool:
         assigned = [*pool.map(assign_ports, [tmp_path / f"{number}" for number in range(12)])]
-    taken = [port for some in assigned for port in some]
+    taken = [port for group in assigned for port in group]
     assert len({*taken}) == len(taken) == 48
     lent_from = (
         int(ports.EPHEMERAL_RANGE_FILE.read_text().split()[0])

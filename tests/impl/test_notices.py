@@ -9,7 +9,7 @@ from impl.cluster.maintenance import HealthLogger
 from impl.monitoring.metrics import STARTS, Vitals
 
 
-class Told:
+class RecordingLogger:
     """A logger that records its lines."""
 
     def __init__(self) -> None:
@@ -26,7 +26,7 @@ class Told:
 
 def test_a_lasting_problem_is_logged_once() -> None:
     """An election ends before the third check, so it is not logged as a problem."""
-    log = Told()
+    log = RecordingLogger()
     notices = HealthLogger(log)
     for problem in (STARTS, STARTS, "", "", "a", "a", "", *"aaaa", *"bbb", "a", "", ""):
         notices.update(Vitals(problem), None)
@@ -40,7 +40,7 @@ def test_a_lasting_problem_is_logged_once() -> None:
 
 def test_each_size_threshold_is_logged_once() -> None:
     """Hovering around a threshold does not repeat the warning, but crossing it after a large deletion does."""
-    log = Told()
+    log = RecordingLogger()
     notices = HealthLogger(log)
     for size in (10, 49, 50, 49, 51, 60, 76, 74, 76, 96, 97, 100, 20, 55):
         notices.update(Vitals(size=size, limit=100), None)
@@ -49,7 +49,7 @@ def test_each_size_threshold_is_logged_once() -> None:
 
 def test_an_expiring_certificate_is_logged_once_per_threshold() -> None:
     """A new certificate ends the warnings."""
-    log, now = Told(), datetime.now(UTC)
+    log, now = RecordingLogger(), datetime.now(UTC)
     notices = HealthLogger(log)
     notices.update(Vitals(), now + timedelta(days=31))
     assert log.events() == ["ready"]

@@ -101,7 +101,7 @@ FIRES: Mapping[str, Mapping[str, float]] = {
         "quorate_certificate_expiration_timestamp_seconds": time.time() + 86400 * 29
     },
 }
-"""What makes each alert fire."""
+"""The condition that makes each alert fire."""
 
 
 def test_each_alert_fires_on_its_condition_and_none_on_a_healthy_cluster(cluster: Path) -> None:

@@ -66,8 +66,8 @@ def write_journal(folder: Path, version: int, monkeypatch: pytest.MonkeyPatch) -
         *[Request(NO_OP)] * LENGTH,
         *(Receive(THREE, AppendReply(1, True, LENGTH)), Timeout(Timer.HEARTBEAT)),
     ]
-    with monkeypatch.context() as then:
-        then.setattr(journal, "VERSION", version)
+    with monkeypatch.context() as patch:
+        patch.setattr(journal, "VERSION", version)
         kept = journal.Journal(folder, parts.script(), "store", "n1", NAMES)
     kept.starts({}, {})
     kept.add(parts.node.handle(Input("", event) for event in events))

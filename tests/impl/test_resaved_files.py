@@ -99,7 +99,7 @@ def test_resaved_settings_read_the_same(form: str, tmp_path: Path) -> None:
     assert settings.read(tmp_path) == plain
 
 
-SLIPS = {
+TYPOS = {
     # (wrong text, the text that it replaces): (expected message, line)
     ("jurnal", "journal"): ("no setting `jurnal`; did you mean `journal`?", 2),
     ("SERVICE", "service"): ("no setting `SERVICE`; did you mean `service`?", 1),
@@ -113,10 +113,10 @@ SLIPS = {
 }
 
 
-@pytest.mark.parametrize("slip", SLIPS)
+@pytest.mark.parametrize("slip", TYPOS)
 def test_a_mistake_in_the_settings_is_reported_with_its_line(slip: tuple[str, str], tmp_path: Path) -> None:
     written, right = slip
-    expected, line = SLIPS[slip]
+    expected, line = TYPOS[slip]
     (tmp_path / settings.FILE).write_text(CLUSTER.replace(right, written, 1), encoding="utf-8")
     with pytest.raises(CallError) as raised:
         settings.read(tmp_path)

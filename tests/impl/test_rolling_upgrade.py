@@ -52,7 +52,7 @@ def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     return folder
 
 
-class Mixed:
+class MixedCluster:
     """A cluster in which each node runs the current or the released version."""
 
     def __init__(self, folder: Path, released: Path) -> None:
@@ -80,9 +80,9 @@ class Mixed:
 
 
 @contextmanager
-def mixed_cluster(folder: Path, released: Path) -> Iterator[Mixed]:
+def mixed_cluster(folder: Path, released: Path) -> Iterator[MixedCluster]:
     """A cluster of mixed versions, which is stopped on exit."""
-    cluster = Mixed(folder, released)
+    cluster = MixedCluster(folder, released)
     try:
         yield cluster
     finally:

@@ -77,11 +77,11 @@ async def open_connection(stem: Path | None = None) -> AsyncIterator[tuple[Any, 
         yield await connect()
 
 
-async def sends_for_ever(begins: bytes, chunk: bytes) -> int:
+async def sends_for_ever(prefix: bytes, chunk: bytes) -> int:
     """Return how many bytes of an endless request can be sent before the server closes the connection."""
     block, sent = chunk * (1 << 14), 0
     async with open_connection() as (_, writer):
-        writer.write(begins)
+        writer.write(prefix)
         try:
             while sent < 64 << 20:
                 writer.write(block)
@@ -93,7 +93,7 @@ async def sends_for_ever(begins: bytes, chunk: bytes) -> int:
 
 
 @pytest.mark.parametrize(
-    ("begins", "chunk"),
+    ("prefix", "chunk"),
     [
         (POST + b"X: ", b"a"),
         (POST, b"a:\r\n"),
@@ -103,9 +103,9 @@ async def sends_for_ever(begins: bytes, chunk: bytes) -> int:
     ],
     ids=["long line", "many lines", "long URL", "lines after the body", "long line in the body"],
 )
-def test_an_endless_request_is_cut_off(begins: bytes, chunk: bytes) -> None:
+def test_an_endless_request_is_cut_off(prefix: bytes, chunk: bytes) -> None:
     """The limit here allows for the kernel's socket buffers."""
-    assert asyncio.run(sends_for_ever(begins, chunk)) < 32 << 20
+    assert asyncio.run(sends_for_ever(prefix, chunk)) < 32 << 20
 
 
 @pytest.mark.parametrize("line", [b"a:\r\n", b"a:" + b"b" * 1000 + b"\r\n"], ids=["many", "long"])
@@ -319,17 +319,17 @@ def test_a_draining_server_finishes_requests_in_progress() -> None:
         busy, idle = [await asyncio.open_connection("127.0.0.1", port) for _ in range(2)]
         busy[1].write(POST + b"Content-Length: 0\r\n\r\n")
         await started.wait()
-        leaving = asyncio.create_task(server.drain())
+        draining = asyncio.create_task(server.drain())
         while server.listener.fileno() != -1:
             await asyncio.sleep(0)
         with pytest.raises(ConnectionRefusedError):
             await asyncio.open_connection("127.0.0.1", port)
         idle[1].write(POST + b"Content-Length: 1\r\n\r\nx")
         refused = await asyncio.wait_for(idle[0].read(), 60)
-        assert not leaving.done()
+        assert not draining.done()
         resume.set()
         response = await asyncio.wait_for(busy[0].read(), 60)
-        await leaving
+        await draining
         await server.close()
         return [refused, response]
 

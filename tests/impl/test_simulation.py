@@ -140,7 +140,7 @@ def test_a_broken_protocol_is_caught(cls: type[Any], right: type[Any]) -> None:
 
 
 CRASHES = Faults(lossy=0, pauses=0, partitions=0)
-"""What three-phase commit is made for: whoever is silent has crashed."""
+"""The failure model that three-phase commit assumes: a silent site has crashed."""
 STANDS = {name: CRASHES if name == "three-phase-bank" else Faults() for name in SUBJECTS}
 
 

@@ -17,7 +17,7 @@ from impl.torture.run import create_links
 
 NODES = ("n1", "n2", "n3")
 VALUES = 20
-"""Of a megabyte each: so much that logs are compacted."""
+"""Each value is a megabyte, which is enough to trigger log compaction."""
 
 
 def status(folder: Path, name: str) -> dict[str, Any]:

@@ -62,8 +62,10 @@ def test_a_long_listing_scans_all_keys_twice_while_clients_write(monkeypatch):
     store, looks, keys = Store(), [], []
     store.write(op.Put(f"k{number:03}", b"") for number in range(100))
     for name in ("items", "__iter__"):
-        whole = getattr(Table, name)
-        monkeypatch.setattr(Table, name, lambda table, whole=whole: looks.append(len(table)) or whole(table))
+        original = getattr(Table, name)
+        monkeypatch.setattr(
+            Table, name, lambda table, whole=original: looks.append(len(table)) or whole(table)
+        )
 
     async def main():
         while True:

@@ -120,13 +120,13 @@ def test_a_node_that_lost_writes_does_not_count_towards_a_majority(left: Path, t
 
 def test_a_running_node_is_refused(left: Path) -> None:
     """This is an error even if the other nodes are stopped."""
-    opened = os.open(left / "n1", os.O_RDONLY)
+    descriptor = os.open(left / "n1", os.O_RDONLY)
     try:
-        fcntl.flock(opened, fcntl.LOCK_EX)
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
         with pytest.raises(CallError, match="is running"):
             read_stopped(find_node_folders(left))
     finally:
-        os.close(opened)
+        os.close(descriptor)
 
 
 @pytest.mark.parametrize("name", ["none", "n1/born", "."])

@@ -25,7 +25,7 @@ from impl.network.tls import CertificateInfo, Security
 from tests.impl.test_links import Listener, wait_until
 
 ROUNDS = 14
-"""So many tries are enough to wait as long as ever."""
+"""Enough attempts to reach the longest delay."""
 
 
 def make_security(folder: Path, signer: str, name: str, valid: timedelta, knows: str = "ours") -> Security:

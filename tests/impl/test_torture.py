@@ -134,9 +134,9 @@ def test_a_cluster_that_does_not_recover_is_checked_and_does_not_pass(
         struck.append(fault(self, monkeypatch))
 
     def torture(folder: Path, stopped: Any, **kwargs: Any) -> run.TortureResult:
-        return whole(folder, lambda: bool(struck), **kwargs)
+        return original(folder, lambda: bool(struck), **kwargs)
 
-    whole, histories = run.torture, []
+    original, histories = run.torture, []
     monkeypatch.setattr(run, "torture", torture)
     monkeypatch.setattr(run, "PROGRESS_S", 0.0)
     monkeypatch.setattr(Nemesis, "strike", strike)

@@ -81,10 +81,10 @@ def test_a_node_may_be_killed_while_it_opens_the_files_of_an_earlier_version(
             real(self, *args, **kwargs)
 
         monkeypatch.setattr(WriteCount, step, copies_first)
-    whole = SQLiteDisk(folder)
-    records = whole.load()
+    disk = SQLiteDisk(folder)
+    records = disk.load()
     copies.append(Path(shutil.copytree(folder, tmp_path / "last")))
-    whole.close()
+    disk.close()
     monkeypatch.undo()
     assert len(copies) == 3
     for copy in copies:

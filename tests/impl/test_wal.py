@@ -21,8 +21,8 @@ from impl.storage.disk import PAGE, DiskError, SQLiteDisk
 LOG, WRITE_COUNT = "node.db-wal", "node.db-writes"
 
 SECTOR = 512
-"""So many bytes are written all or not, when the power goes."""
-CHANCE = Random(7)
+"""A write of this many bytes is atomic during a power failure."""
+RNG = Random(7)
 
 
 def copy_as_if_killed(disk: SQLiteDisk, folder: Path) -> Path:
@@ -41,9 +41,9 @@ def make_writes(disk: SQLiteDisk, numbers: range) -> None:
 def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SQLiteDisk]:
     """A disk that checkpoints and restarts its log frequently."""
     monkeypatch.setattr(disks, "MAX_LOG", 200_000)
-    opened = SQLiteDisk(tmp_path / "disk")
-    yield opened
-    opened.close()
+    disk = SQLiteDisk(tmp_path / "disk")
+    yield disk
+    disk.close()
 
 
 WRITER = """
@@ -72,7 +72,7 @@ def test_a_killed_writer_recovers_all_acknowledged_writes(tmp_path: Path) -> Non
         if round_ % 4:
             first = int(writer.stdout.readline())
             assert first >= acknowledged
-        time.sleep(CHANCE.uniform(0, 0.3))
+        time.sleep(RNG.uniform(0, 0.3))
         writer.kill()
         lines = writer.communicate()[0].split(b"\n")[:-1]
         assert writer.returncode == -9, lines
@@ -97,8 +97,8 @@ def test_a_torn_last_write_is_not_corruption(disk: SQLiteDisk) -> None:
         # The header is written and synced first.
         old = after[:32] + before[32:].ljust(len(after) - 32, b"\0")
         for _ in range(10):
-            sectors = [CHANCE.choice([old, after])[at : at + SECTOR] for at in range(0, len(after), SECTOR)]
-            torn.write_bytes(b"".join(sectors)[: CHANCE.choice([len(before), len(after), len(after) - 1000])])
+            sectors = [RNG.choice([old, after])[at : at + SECTOR] for at in range(0, len(after), SECTOR)]
+            torn.write_bytes(b"".join(sectors)[: RNG.choice([len(before), len(after), len(after) - 1000])])
             assert not wal.has_lost_writes(torn)
     assert anew > 1
 
@@ -113,9 +113,9 @@ def test_a_flipped_bit_is_detected(disk: SQLiteDisk, tmp_path: Path) -> None:
     page = wal.FRAME.size + PAGE
     ends = range(wal.HEADER.size + wal.FRAME.size, end, page)  # the pages of all frames but the last ones
     damaged = tmp_path / "damaged"
-    for offset in [*range(32), *(CHANCE.choice(ends) + CHANCE.randrange(PAGE) for _ in range(100))]:
+    for offset in [*range(32), *(RNG.choice(ends) + RNG.randrange(PAGE) for _ in range(100))]:
         content = bytearray(log.read_bytes())
-        content[offset] ^= 1 << CHANCE.randrange(8)
+        content[offset] ^= 1 << RNG.randrange(8)
         damaged.write_bytes(content)
         assert not wal.has_valid_header(damaged) or wal.has_lost_writes(damaged), offset
     assert log.read_bytes().startswith(right)

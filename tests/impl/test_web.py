@@ -20,12 +20,12 @@ from impl.services.assembly import NodeConfig
 from impl.services.generic.failover import MAX_REGISTERS
 from impl.services.registry import SERVICES, assemble
 
-PLACE = NodeConfig("a", ("a", "b", "c"), {}, Timing(), "secret")
+CONFIG = NodeConfig("a", ("a", "b", "c"), {}, Timing(), "secret")
 
 
 def send_request(service: str, method: str, path: str, host: Any = None, **request: Any) -> httpx.Response:
     """Send a request to a service's HTTP application, with at most a fake node behind it."""
-    transport = httpx.ASGITransport(assemble(service, PLACE).application(host))
+    transport = httpx.ASGITransport(assemble(service, CONFIG).application(host))
 
     async def ask() -> httpx.Response:
         async with httpx.AsyncClient(transport=transport, base_url="http://a") as client:
@@ -80,7 +80,7 @@ def test_a_client_that_hangs_up_is_no_server_error() -> None:
     async def send(message: Any) -> None:
         sent.append(message)
 
-    app = assemble("store", PLACE).application(None)
+    app = assemble("store", CONFIG).application(None)
     asyncio.run(app({"type": "http", "method": "PUT", "headers": headers, **path}, receive, send))
     assert sent[0]["status"] == 400
 

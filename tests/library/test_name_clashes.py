@@ -110,11 +110,11 @@ def test_each_spec_of_a_run_gets_its_own_project() -> None:
 def test_spec_uses_its_own_module_and_a_library_service(file: str) -> None:
     module = file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
     top = f"from {module} import LIMIT\nfrom specs.services.table import Table"
-    own = "from quorate import KeyValueStore, Node\nfrom .limits import LIMIT"
+    source = "from quorate import KeyValueStore, Node\nfrom .limits import LIMIT"
     write(
         {
             "specs/model.py": COUNTER.format(top=top, inner=""),
-            file: own,
+            file: source,
             str(Path(file).with_name("limits.py")): "LIMIT = 0",
         }
     )

@@ -91,7 +91,7 @@ def test_disagreement_between_solvers_is_an_internal_error(tmp_path: Path) -> No
     """The query is for a true claim, but omits the lemma that the claim depends on."""
     theory = Theory(compile_model(declare(RingWithLemma())))
     claim = theory.preserved("never_6", "falls")
-    whole = theory.build_query(claim, ["never_6", "x_is_even"])
+    query = theory.build_query(claim, ["never_6", "x_is_even"])
     tampered = theory.build_query(claim, ["never_6"])
 
     def asked(*questions: VerificationCondition) -> list[str]:
@@ -105,11 +105,11 @@ def test_disagreement_between_solvers_is_an_internal_error(tmp_path: Path) -> No
         )
         return [answer.status for _, answer in second.answers]
 
-    assert asked(whole) == ["unsat"]
+    assert asked(query) == ["unsat"]
     with pytest.raises(
         InternalError, match=r"proves `never_6` for `falls`, and cvc5 .* has a counterexample"
     ):
-        asked(whole, tampered)
+        asked(query, tampered)
 
 
 def test_a_recheck_without_the_second_solver_is_a_call_error(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -35,7 +35,7 @@ ELEMENTS: dict[str, tuple[set[str], set[str], set[str]]] = {
     "skipped": SAYS,
     "system-out": (set(), set(), set()),
 }
-"""Of each element: the attributes that it may have, those that it must have, and what it may hold."""
+"""For each element: its allowed attributes, its required attributes, and its allowed children."""
 
 
 def refusals(element: ET.Element) -> list[str]:

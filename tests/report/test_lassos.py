@@ -55,7 +55,7 @@ FAIRNESS = (
     KeptAssumption("weak fairness of ask(c=C1)", "taken at step 3", (3,)),
     KeptAssumption("strong fairness of leave", "not enabled in the whole loop"),
 )
-GOES_ROUND = Trace("counterexample", STEPS, STATE, loop=1, fairness=FAIRNESS)
+LASSO = Trace("counterexample", STEPS, STATE, loop=1, fairness=FAIRNESS)
 STOPS = Trace("counterexample", STEPS, STATE, loop=3)
 HINT = "it holds under weak fairness of `leave`."
 
@@ -95,12 +95,12 @@ def story(trace, **kwargs):
 
 
 def test_a_lasso_shows_its_loop_why_it_is_fair_and_the_hint(golden):
-    golden("report/lasso.txt", render(result(GOES_ROUND, hints=(HINT,))))
+    golden("report/lasso.txt", render(result(LASSO, hints=(HINT,))))
 
 
 def test_the_loop_is_shown_between_two_marks():
     """The first mark follows the state at which the loop begins, the second the last step."""
-    lines = story(GOES_ROUND)
+    lines = story(LASSO)
     marks = [number for number, line in enumerate(lines) if "──" in line]
     assert [lines[number].strip() for number in marks] == [
         "── the loop begins, in state 1",
@@ -112,7 +112,7 @@ def test_the_loop_is_shown_between_two_marks():
 
 
 def test_a_loop_that_begins_at_the_start_is_marked_after_the_initial_state():
-    lines = story(attrs.evolve(GOES_ROUND, loop=0))
+    lines = story(attrs.evolve(LASSO, loop=0))
     heads = [line.strip() for line in lines if "──" in line or line.strip()[:1].isdigit()]
     assert [head[:30] for head in heads[:2]] == [
         "── the loop begins, in state 0",
@@ -155,7 +155,7 @@ def test_each_assumption_has_its_reason():
 
 @pytest.mark.parametrize("width", [60, 100, 120, 160])
 def test_a_lasso_and_a_refinement_keep_the_width_of_the_report(width):
-    for trace in (GOES_ROUND, REFUTED):
+    for trace in (LASSO, REFUTED):
         text = render(
             result(trace, hints=("it holds under " + "weak fairness of all that there is, " * 5,)),
             width=width,
@@ -170,7 +170,7 @@ def make_fairness(title, how, kind="weak fairness of deliver(m)"):
 
 def reasons(fairness):
     """Return the lines of the report that explain why a lasso is fair."""
-    lines = story(attrs.evolve(GOES_ROUND, fairness=tuple(fairness)))
+    lines = story(attrs.evolve(LASSO, fairness=tuple(fairness)))
     rows = lines[lines.index("fair, because") + 1 :]
     return [line.strip() for line in rows[: rows.index("")]]
 
@@ -206,7 +206,7 @@ def test_small_groups_and_ungrouped_assumptions_get_a_line_each():
 
 
 def test_json_has_every_assumption_on_its_own():
-    (prop,) = json.loads(as_json.render(result(attrs.evolve(GOES_ROUND, fairness=tuple(MANY)))))["properties"]
+    (prop,) = json.loads(as_json.render(result(attrs.evolve(LASSO, fairness=tuple(MANY)))))["properties"]
     assert len(prop["trace"]["fairness"]) == 200
 
 
@@ -214,7 +214,7 @@ def test_json_has_every_assumption_on_its_own():
 
 
 def test_lanes_have_a_rule_before_and_after_the_loop():
-    lines = draw(attrs.evolve(GOES_ROUND, lanes=tuple(Client)), 80)
+    lines = draw(attrs.evolve(LASSO, lanes=tuple(Client)), 80)
     assert [line.text for line in lines] == [
         "   C1  C2            changes",
         "1  ●   │  ask        waits 0 -> 1",
@@ -292,7 +292,7 @@ def test_a_single_state_is_labelled_by_its_abstract_counterpart(counterpart, lab
 
 
 def test_a_violated_property_is_introduced_by_its_kind():
-    assert "\nthe temporal property served is violated: " in render(result(GOES_ROUND))
+    assert "\nthe temporal property served is violated: " in render(result(LASSO))
     assert "\nthe refinement served is violated: " in render(result(REFUTED, "refinement"))
     assert "\nserved is violated: " in render(result(REFUTED, "always"))
 
@@ -301,7 +301,7 @@ def test_a_violated_property_is_introduced_by_its_kind():
 
 
 def test_json_has_the_loop_the_fairness_and_the_hints():
-    (prop,) = json.loads(as_json.render(result(GOES_ROUND, hints=(HINT,))))["properties"]
+    (prop,) = json.loads(as_json.render(result(LASSO, hints=(HINT,))))["properties"]
     assert prop["hints"] == [HINT]
     trace = prop["trace"]
     assert (trace["loop"], len(trace["steps"]), trace["beside"]) == (1, 4, None)
@@ -325,12 +325,12 @@ def test_json_has_the_abstract_behaviour():
 
 
 def test_a_trace_file_has_the_loop():
-    whole = result(GOES_ROUND)
-    assert json.loads(as_json.render_trace(whole, whole.properties[0]))["loop"] == 1
+    lasso_result = result(LASSO)
+    assert json.loads(as_json.render_trace(lasso_result, lasso_result.properties[0]))["loop"] == 1
 
 
 def test_itf_has_the_loop_of_a_lasso_and_of_nothing_else():
-    lasso, plain = result(GOES_ROUND), result(REFUTED)
+    lasso, plain = result(LASSO), result(REFUTED)
     data = json.loads(as_itf.render_trace(lasso, lasso.properties[0]))
     assert data["loop"] == 1
     without = [{k: v for k, v in state.items() if k != "#meta"} for state in data["states"]]
@@ -339,6 +339,6 @@ def test_itf_has_the_loop_of_a_lasso_and_of_nothing_else():
 
 
 def test_junit_includes_the_loop_the_fairness_and_the_hint():
-    failure = ET.fromstring(junit.render(result(GOES_ROUND, hints=(HINT,)))).find(".//failure")
+    failure = ET.fromstring(junit.render(result(LASSO, hints=(HINT,)))).find(".//failure")
     for text in ("then a loop of 2 forever", "back in state 1", "strong fairness of leave", f"hint: {HINT}"):
         assert text in failure.text

@@ -225,7 +225,7 @@ def undecided():
     )
 
 
-SHOWN = {
+RESULTS = {
     "proved": proved(),
     "missing_lemma": missing_lemma(),
     "real_bug": real_bug(repeated=False),
@@ -238,47 +238,47 @@ SHOWN = {
 }
 
 
-@pytest.mark.parametrize("name", SHOWN)
+@pytest.mark.parametrize("name", RESULTS)
 def test_text(name, golden):
-    golden(f"report/proof/{name}.txt", render(SHOWN[name]))
+    golden(f"report/proof/{name}.txt", render(RESULTS[name]))
 
 
 def test_short_text(golden):
     """The short report has at most one counterexample, but every limit."""
-    golden("report/proof/short.txt", "\n".join(render(case, verbose=False) for case in SHOWN.values()))
+    golden("report/proof/short.txt", "\n".join(render(case, verbose=False) for case in RESULTS.values()))
 
 
 @pytest.mark.parametrize("name", ["proved", "missing_lemma", "timeout"])
 def test_json(name, golden):
-    golden(f"report/proof/{name}.json", as_json.render(SHOWN[name]))
+    golden(f"report/proof/{name}.json", as_json.render(RESULTS[name]))
 
 
 @pytest.mark.parametrize("name", ["proved", "missing_lemma", "real_bug"])
 def test_junit(name, golden):
-    golden(f"report/proof/{name}.xml", junit.render(SHOWN[name]))
+    golden(f"report/proof/{name}.xml", junit.render(RESULTS[name]))
 
 
-@pytest.mark.parametrize("name", SHOWN)
+@pytest.mark.parametrize("name", RESULTS)
 def test_proved_for_this_size_appears_only_with_that_verdict(name):
-    case = SHOWN[name]
+    case = RESULTS[name]
     is_proved = any(prop.verdict.evidence is Evidence.PROVED for prop in case.properties)
     forms = (render(case), as_json.render(case), junit.render(case))
     assert ["proved for" in form for form in forms] == [is_proved] * 3
 
 
-@pytest.mark.parametrize("name", SHOWN)
+@pytest.mark.parametrize("name", RESULTS)
 @pytest.mark.parametrize("width", [60, 80, 100, 140])
 def test_the_report_keeps_its_width(name, width):
     """Source code is exempt, because it must be pasted unchanged."""
-    without = attrs.evolve(SHOWN[name], proof=attrs.evolve(SHOWN[name].proof, found=()))
+    without = attrs.evolve(RESULTS[name], proof=attrs.evolve(RESULTS[name].proof, found=()))
     assert [line for line in render(without, width=width).splitlines() if len(line) > width] == []
 
 
-@pytest.mark.parametrize("name", SHOWN)
+@pytest.mark.parametrize("name", RESULTS)
 def test_colours_are_added_and_nothing_else(name):
-    coloured = render(SHOWN[name], colour=True)
+    coloured = render(RESULTS[name], colour=True)
     assert "\x1b[" in coloured
-    assert re.sub(r"\x1b\[[\d;]*m", "", coloured).split() == render(SHOWN[name]).split()
+    assert re.sub(r"\x1b\[[\d;]*m", "", coloured).split() == render(RESULTS[name]).split()
 
 
 def test_a_proof_counts_no_states():
@@ -322,8 +322,8 @@ def test_a_single_solver_is_not_reported_as_agreeing():
 
 
 def test_a_counterexample_to_induction_that_ends_the_full_trace_is_not_shown_twice():
-    assert render(SHOWN["real_bug_repeated"]).count("rm_learns_commit(rm2)") == 1
-    assert render(SHOWN["real_bug"]).count("rm_learns_commit(rm2)") == 2
+    assert render(RESULTS["real_bug_repeated"]).count("rm_learns_commit(rm2)") == 1
+    assert render(RESULTS["real_bug"]).count("rm_learns_commit(rm2)") == 2
 
 
 def test_a_cell_is_as_bad_as_its_worst_obligation():
@@ -351,8 +351,8 @@ def test_the_table_names_actions_where_they_fit_and_counts_them_where_they_do_no
 
 
 def test_progress_shows_what_is_done_and_what_is_expected():
-    some = obligations(SAFE, LEMMA, actions=("ticks",))[:2]
-    progress = ProofProgress("induction", some, 1.0, (SAFE, LEMMA), ("", "ticks"), 50)
+    partial_list = obligations(SAFE, LEMMA, actions=("ticks",))[:2]
+    progress = ProofProgress("induction", partial_list, 1.0, (SAFE, LEMMA), ("", "ticks"), 50)
     text = render_live(progress_view(progress, 3.2, width=100, height=20))
     assert text.split() == [
         "induction", "2", "of", "4", "obligations", "memory", "50", "MiB", "3", "s",

@@ -114,15 +114,15 @@ def test_constants_that_cost_most_come_first() -> None:
 def test_only_applicable_options_are_suggested() -> None:
     """Options that are already in use, or that would change nothing, are omitted."""
     with_symmetry = check(TwoPhaseCommit(rms=4), max_states=20, properties=["consistency"])
-    (tried,) = (text for label, text in outlook(with_symmetry) if label == "to try")
-    assert tried.startswith("-c rms=3 ")
-    assert "--no-symmetry" not in tried
-    assert "--no-temporal" not in tried
+    (text_line,) = (text for label, text in outlook(with_symmetry) if label == "to try")
+    assert text_line.startswith("-c rms=3 ")
+    assert "--no-symmetry" not in text_line
+    assert "--no-temporal" not in text_line
     without = check(TwoPhaseCommit(rms=4), max_states=20, symmetry=False)
-    (tried,) = (text for label, text in outlook(without) if label == "to try")
-    assert "--no-symmetry" in tried
-    assert "--no-temporal" in tried
-    assert tried.endswith("; more --max-states. See docs/large-models.md.")
+    (text_line,) = (text for label, text in outlook(without) if label == "to try")
+    assert "--no-symmetry" in text_line
+    assert "--no-temporal" in text_line
+    assert text_line.endswith("; more --max-states. See docs/large-models.md.")
 
 
 def test_a_finished_search_has_no_outlook() -> None:

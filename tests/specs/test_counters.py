@@ -85,7 +85,7 @@ class Judge(Linearizable[int]):
 
 CLIENTS = frozenset({Client(1), Client(2), Client(3)})
 Event = tuple[Client, int | None]
-"""A client calls, or is told a result."""
+"""A client's call or its result."""
 
 
 def histories(so_far: tuple[Event, ...] = ()) -> Iterator[tuple[Event, ...]]:

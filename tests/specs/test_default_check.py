@@ -37,10 +37,12 @@ def find_protocol_constants(spec: str, cls: Any) -> dict[str, Any]:
     protocol = cls
     while protocol is not None and is_broken(protocol):
         protocol = variant_of(protocol)
-    own, kept = defaults_of(cls), MISTAKEN_CONSTANTS.get(spec, ())
+    defaults, kept = defaults_of(cls), MISTAKEN_CONSTANTS.get(spec, ())
     correct = defaults_of(protocol or cls)
     return {
-        name: value for name, value in correct.items() if own.get(name, value) != value and name not in kept
+        name: value
+        for name, value in correct.items()
+        if defaults.get(name, value) != value and name not in kept
     }
 
 

@@ -135,7 +135,7 @@ VOTES_FOR_WHAT_IS_NOT_SAFE = VotingState(
 """The second value is chosen in ballot 1, although the first may yet be in ballot 0."""
 
 FOR_ANY_SIZE = frozenset({"earlier_ballots_are_blocked", "reported_votes_are_earlier"})
-"""What proofs for any size rest on, and proofs for one size do without."""
+"""The lemmas that proofs for any size need, but proofs for one size do not."""
 
 EXCLUDED: dict[str, tuple[Model[Any], Any, str, str]] = {
     "votes_are_for_safe_values": (Voting(), VOTES_FOR_WHAT_IS_NOT_SAFE, "vote_for", "agreement"),
@@ -185,7 +185,7 @@ EXCLUDED: dict[str, tuple[Model[Any], Any, str, str]] = {
         "agreement",
     ),
 }  # fmt: skip
-"""For each lemma: a state where it alone is false, and by which action what becomes false there."""
+"""For each lemma: a state where only it is false, an action, and what that action falsifies."""
 
 
 @pytest.mark.parametrize("lemma", EXCLUDED)

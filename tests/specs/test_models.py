@@ -18,7 +18,7 @@ from tests.manifest import AUXILIARY
 MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
 
-TOLD_APART = {
+ASYMMETRIC = {
     "cas-counter": "lock_freedom",
     "causal-replicas": "eventual_delivery",
     "causal-snapshots": "eventual_delivery",
@@ -119,7 +119,7 @@ def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
         assert violated.trace is not None
         assert_shape(entry, violated.trace)
     else:
-        states, told_apart = result.states, entry["spec"] in TOLD_APART
+        states, told_apart = result.states, entry["spec"] in ASYMMETRIC
         apart = told_apart or (entry["spec"] in ALONE and entry["constants"] == {})
         apart |= entry["spec"] in WITHOUT_SORTS
         assert apart == (result.symmetry is None)
@@ -131,7 +131,7 @@ def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
             assert (entry["distinct"], entry["generated"]) == (states.distinct, states.generated)
 
 
-@pytest.mark.parametrize(("spec", "prop"), TOLD_APART.items())
+@pytest.mark.parametrize(("spec", "prop"), ASYMMETRIC.items())
 def test_only_a_per_member_property_rules_out_symmetry(spec: str, prop: str) -> None:
     """Without that property, symmetry reduction applies and represents all states."""
     (entry,) = [item for item in MODELS if item["spec"] == spec and item["constants"] == {}]

@@ -83,7 +83,7 @@ BROKEN = [
     for entry in UNSAFE
     if original_of(entry) in ({proof["spec"] for proof in PROOFS} - NOT_UNROLLED) | SOLVED_TOO
 ]
-"""What is broken in safety.  Of an original that is only explored, a question may take hours: it is left out."""
+"""The variants that violate safety. Those of an unproved original are left out, as a query may take hours."""
 
 
 def name_of(entry: dict[str, Any]) -> str:
@@ -176,7 +176,7 @@ FOLLOWS = {
     "CasCounter": {"no_increment_is_lost", "is_linearizable"},
     "TaggedCounter": {"no_increment_is_lost", "current_cell_is_not_reused"},
 }
-"""What nothing else rests on; all of them are properties, for whose sake the rest is there."""
+"""The properties that no other conjunct depends on. The rest exist in order to prove them."""
 
 
 FOR_ANY_SIZE = ("earlier_ballots_are_blocked", "reported_votes_are_earlier")

@@ -17,7 +17,7 @@ from tests.suite.tiers import IN_ALL_SHARDS
 SLACK_SECONDS = 5
 """Any test may be the first to need a slow import or a compiled engine."""
 
-SHOWN = 20
+MAX_LISTED = 20
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -182,5 +182,5 @@ class Recorder:
 
 
 def _format_tests(title: str, tests: list[str]) -> list[str]:
-    listed = [*tests[:SHOWN], "..."] if len(tests) > SHOWN else tests
+    listed = [*tests[:MAX_LISTED], "..."] if len(tests) > MAX_LISTED else tests
     return [f"{title} ({len(tests):,}):", *(f"  {test}" for test in listed)] if tests else []

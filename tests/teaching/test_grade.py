@@ -132,10 +132,10 @@ def test_submissions_are_read_as_platforms_and_editors_write_them(exercise, tmp_
 
 
 def test_a_damaged_archive_is_refused_or_unpacked_inside_the_scratch_folder(tmp_path):
-    random, whole, refused = Random(0), pack({"../../a.py": "a", "b/b.py": "b"}), 0
+    random, archive, refused = Random(0), pack({"../../a.py": "a", "b/b.py": "b"}), 0
     (tmp_path / "scratch").mkdir()
     for _ in range(100):
-        data = bytearray(whole)
+        data = bytearray(archive)
         data[random.randrange(len(data))] = random.randrange(256)
         (tmp_path / "class.zip").write_bytes(data)
         try:

@@ -30,7 +30,7 @@ CYCLE = "acceptance cycle"
 ERRORS = "errors: 1"
 
 Fairness = Literal["as declared", "the TM may wait", "none"]
-"""What two-phase commit is fair to; only with the first does everybody decide."""
+"""The fairness of two-phase commit. Only the first guarantees that every participant decides."""
 
 
 @frozen

@@ -22,7 +22,7 @@ LIMIT_S = 600
 """The most seconds for one command."""
 
 OPEN = ("unknown", "bounded", "exhaustive")
-"""How the verdicts begin that leave a proof open."""
+"""The prefixes of the verdicts that leave a proof undecided."""
 
 PROVED = "proved for this size"
 VIOLATED = "violated"

@@ -30,7 +30,7 @@ SOUND = "errors: 0"
 CUT_OFF = ("max search depth too small", "out of memory", "Search not completed")
 
 DIGITS = 8
-"""How many digits `pan` prints of a count."""
+"""The number of digits of a count that `pan` prints."""
 
 
 @define

@@ -33,7 +33,7 @@ MINIMUM = {
     "test_waitfor": 14,
     "test_tasks": 120,
 }
-"""How many tests of each module must pass."""
+"""The minimum number of passing tests in each module."""
 
 EXCLUDED = {
     "test_baseexception_during_cancel": "SystemExit is a failure of the process, and does not leave the loop",

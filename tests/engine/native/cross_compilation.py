@@ -20,7 +20,7 @@ MACHINES = {
     "aarch64-linux-gnu": ["aarch64-linux-gnu", "generic-glibc", "aarch64-linux-any", "any-linux-any"],
     "x86_64-linux-musl": ["x86_64-linux-musl", "generic-musl", "x86-linux-any", "any-linux-any"],
 }
-"""Each machine as clang calls it, and the folders of its headers; versions of the wheel name one of them differently."""
+"""Each platform's clang target and header folders. One folder's name depends on the version of the wheel."""
 
 WARNINGS = ["-Wall", "-Wextra", "-Werror", "-Wno-unused-function"]
 

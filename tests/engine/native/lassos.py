@@ -36,7 +36,7 @@ from checker.engine.temporal.normal_form import (
 PLENTY = 1 << 30
 
 Steps = Sequence[Sequence[tuple[int, int]]]
-"""Of each state: the next ones, and the marks of the steps."""
+"""For each state, its successors and the marks of the steps to them."""
 
 
 def no_poll() -> None:
@@ -53,8 +53,8 @@ def graph(
     """Build a graph from lists. By default, the marks enabled in a state are those of its outgoing steps."""
     source = Source(None, None, (), None, no_poll)  # type: ignore[arg-type]  # no model made it
     offered = [0 for _ in steps]
-    for number, leaving in enumerate(steps):
-        for _, marks in leaving:
+    for number, outgoing in enumerate(steps):
+        for _, marks in outgoing:
             offered[number] |= marks
     return ExplicitGraph(
         source,
@@ -70,9 +70,9 @@ def view(listed: ExplicitGraph, *, atom_words: int = 1, mark_words: int = 1) -> 
     states: dict[tuple[int, int], int] = {}
     marks: dict[int, int] = {}
     offsets, targets, labels = [0], [], []
-    for leaving in listed.steps:
-        targets += [target for target, _ in leaving]
-        labels += [marks.setdefault(taken, len(marks)) for _, taken in leaving]
+    for outgoing in listed.steps:
+        targets += [target for target, _ in outgoing]
+        labels += [marks.setdefault(taken, len(marks)) for _, taken in outgoing]
         offsets.append(len(targets))
     letters = zip(listed.atoms, listed.enabled, strict=True)
     of_state = [states.setdefault(letter, len(states)) for letter in letters]
@@ -188,9 +188,9 @@ def random_graph(rng: random.Random, states: int, *, marks: int = 3) -> Explicit
         edges = {(rng.choice(others), _bits(rng, likely)) for _ in range(count)}
         steps.append(sorted(edges))
     enabled = []
-    for leaving in steps:
+    for outgoing in steps:
         on = _bits(rng, [0.1] * marks)
-        for _, taken in leaving:
+        for _, taken in outgoing:
             on |= taken
         enabled.append(on)
     initial = sorted({rng.randrange(states) for _ in range(rng.choice((1, 1, 2)))})

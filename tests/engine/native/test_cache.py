@@ -84,9 +84,9 @@ def test_the_key_includes_the_runtime(
 def test_a_truncated_library_is_rebuilt(folder: Path, compiler: Compiler, kept: int) -> None:
     """A full disk or a power cut must not break every later run."""
     path = cache.library(TEXT, "model", compiler)
-    whole = path.read_bytes()
-    path.write_bytes(whole[:kept])
-    assert cache.library(TEXT, "model", compiler).stat().st_size == len(whole)
+    intact = path.read_bytes()
+    path.write_bytes(intact[:kept])
+    assert cache.library(TEXT, "model", compiler).stat().st_size == len(intact)
 
 
 def test_stale_entries_are_removed(folder: Path, compiler: Compiler) -> None:

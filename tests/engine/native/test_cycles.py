@@ -236,7 +236,7 @@ def test_a_lasso_may_start_in_any_initial_state() -> None:
 
 def test_a_longer_stem_is_taken_where_its_loop_is_shorter() -> None:
     """A cycle of twenty states starts in the initial state, and a cycle of two starts one step later."""
-    steps = [list(leaving) for leaving in ring(20)]
+    steps = [list(outgoing) for outgoing in ring(20)]
     steps[0].append((20, 1))
     steps += [[(21, 1)], [(20, 1)]]
     result = search(graph(steps), ANYTHING, [WEAK_0])

@@ -29,7 +29,7 @@ from tests.engine.search.waiting import (
 )
 
 WIDE = 10**10
-"""Generated code has no room for what comes of this: it leaves actions and questions to CPython."""
+"""Results of this size overflow in generated code, so actions and predicates escape to CPython."""
 
 WAITING = [
     Unanswered(crashes=2, wide=WIDE),

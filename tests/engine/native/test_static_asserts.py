@@ -71,15 +71,15 @@ def test_an_enum_value_that_differs_is_named() -> None:
 
 def test_every_shared_structure_has_static_asserts() -> None:
     """A structure or enum that is added to the C interface must be added to the asserts too."""
-    own = [
+    structures = [
         value
         for value in vars(library).values()
         if isinstance(value, type) and issubclass(value, (ctypes.Structure, IntEnum)) and value is not IntEnum
     ]
-    assert len(own) >= 8
+    assert len(structures) >= 8
     assert [
         structure.__name__
-        for structure in own
+        for structure in structures
         if f"library.{structure.__name__} " not in library.STATIC_ASSERTS
     ] == []
 

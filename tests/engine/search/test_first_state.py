@@ -64,7 +64,7 @@ def test_a_counterexample_starts_in_the_chosen_state(engine: Any) -> None:
 def test_the_start_state_does_not_leak_into_later_searches() -> None:
     """The searches share their compiled code."""
     declaration = declare(TwoPhaseCommit())
-    whole = count_states(check(declaration, engine="native"))
+    total = count_states(check(declaration, engine="native"))
     first = some_states(declaration)[0]
-    assert count_states(check(evolve(declaration, first=first), engine="native", symmetry=False)) < whole
-    assert count_states(check(declaration, engine="native")) == whole
+    assert count_states(check(evolve(declaration, first=first), engine="native", symmetry=False)) < total
+    assert count_states(check(declaration, engine="native")) == total

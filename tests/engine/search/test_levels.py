@@ -13,7 +13,7 @@ from tests.engine.search.models import Clock, Graph
 from tests.engine.search.raw_search import run_search
 
 LEVELS = (1, 5, 10, 12, 11, 9, 6, 2)
-"""Of two-phase commit with two participants."""
+"""The levels of two-phase commit with two participants."""
 
 
 def search_fully() -> Exploration:

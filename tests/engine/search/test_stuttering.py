@@ -62,7 +62,7 @@ def test_a_stuttering_state_does_not_hide_a_deadlock() -> None:
 
 
 @pytest.mark.parametrize(
-    ("stuttering", "begins", "reached"),
+    ("stuttering", "prefix", "reached"),
     [
         (
             Stuttering(1, ("polls",), 2, ("put()",)),
@@ -81,10 +81,10 @@ def test_a_stuttering_state_does_not_hide_a_deadlock() -> None:
         ),
     ],
 )
-def test_the_message_gives_the_path_and_both_fixes(stuttering: Stuttering, begins: str, reached: str) -> None:
+def test_the_message_gives_the_path_and_both_fixes(stuttering: Stuttering, prefix: str, reached: str) -> None:
     """It gives the count, the actions and the path, and suggests `return None` or `@final`."""
     (warning,) = hidden_deadlocks(stuttering, "`{}`".format)
-    assert warning.startswith(begins)
+    assert warning.startswith(prefix)
     assert reached in warning
     assert "return None" in warning
     assert "@final" in warning

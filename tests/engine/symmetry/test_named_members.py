@@ -249,7 +249,7 @@ class Mapped(Climb):
         return State(s.level, s.log, s.numbers if s.level[Client(1)] < 2 else frozenset())
 """,
 }
-"""Where else than in a property of states a member can be named."""
+"""The places other than a state property where a member can be named."""
 
 BY_PLACE = {
     "values in a row": "tuple(s.level.values()) != (0, 2)",

@@ -177,7 +177,7 @@ class BoundedNetwork:
             for i, connection in enumerate(connections)
             if not self._is_tcp or connections.index(connection) == i
         ]
-        for lost in (some for count in range(len(losable) + 1) for some in combinations(losable, count)):
+        for lost in (subset for count in range(len(losable) + 1) for subset in combinations(losable, count)):
             broken = {connections[i] for i in lost if self._is_tcp}
             kept = [*packets, *(packet for i, packet in enumerate(sent) if i not in lost)]
             kept = [packet for packet in kept if connection(packet) not in broken]

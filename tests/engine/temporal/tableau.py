@@ -106,8 +106,8 @@ class _Tableau:
         self._truth: dict[tuple[Formula[Any], int], int] = {}
         self._sources: dict[int, dict[int, list[int]]] = {}
         self.arcs: dict[Node, list[Node]] = {}
-        begins = [numbers[p] for state in graph.initial for p in graph.positions(state)]
-        self._explore([(k, g) for k in begins for g in _bits(self.all & ~self.truth(formula, k))])
+        initial = [numbers[p] for state in graph.initial for p in graph.positions(state)]
+        self._explore([(k, g) for k in initial for g in _bits(self.all & ~self.truth(formula, k))])
         self.promises = [self._kept(subformula) for subformula in self.guessed]
 
     # -- what is true where --

@@ -75,7 +75,7 @@ class Slow(Model[Count]):
                 send(signal.SIGUSR1)
         return s.n == 5
 '''
-"""The predicate is asked once of each state, after the search: of the last one before lassos are looked for."""
+"""The predicate runs once per state, after the state search and before the lasso search."""
 
 WITH_CLOCK = """
 import runpy, signal, time, types
@@ -152,14 +152,14 @@ def test_the_property_is_decided_given_enough_time(tmp_path: Path) -> None:
 
 # -- the native engine ----------------------------------------------------------------------------
 
-ASKED = ("consistency", "termination", "as_transaction_commit")
+PROPERTIES = ("consistency", "termination", "as_transaction_commit")
 STATES = {7: 296_448, 8: 1_745_408}
-"""Of two-phase commit, by the number of participants."""
+"""The state counts of two-phase commit, by the number of participants."""
 
 
 def check_natively(rms: int, model: type[TwoPhaseCommit] = TwoPhaseCommit, **kwargs: Any) -> Result:
     """Check a model natively, without symmetry."""
-    return check(model(rms=rms), engine="native", symmetry=False, properties=ASKED, **kwargs)
+    return check(model(rms=rms), engine="native", symmetry=False, properties=PROPERTIES, **kwargs)
 
 
 def assert_undecided(result: Result, rms: int) -> None:

@@ -62,10 +62,10 @@ class Late(Model[Tasks]):
         return s.done[2]
 
 
-Made = Callable[[Late], Formula[Tasks]]
+FormulaBuilder = Callable[[Late], Formula[Tasks]]
 
 
-def with_property(made: Made) -> Late:
+def with_property(made: FormulaBuilder) -> Late:
     """A `Late` model with one temporal property, built by `made`."""
 
     def claim(model: Late) -> Formula[Tasks]:
@@ -178,7 +178,7 @@ def by_a_function_that_remembers(_: Late) -> Formula[Tasks]:
 @pytest.mark.parametrize(
     "made", [*COMPILED, by_a_function_as_default, by_a_partial, by_a_function_that_remembers]
 )
-def test_each_loop_iteration_captures_its_own_value(made: Made) -> None:
+def test_each_loop_iteration_captures_its_own_value(made: FormulaBuilder) -> None:
     """Only the last task is done, so a formula about every task must be false."""
     assert verdicts(with_property(made)) == {"claim": False}
 

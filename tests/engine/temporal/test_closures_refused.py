@@ -9,7 +9,7 @@ import pytest
 from checker.lang import Formula, all_of, eventually, taken
 from checker.lang.errors import SpecError
 from tests.engine.temporal.engines import run, verdicts
-from tests.engine.temporal.test_closures import Late, Made, Tasks, with_property
+from tests.engine.temporal.test_closures import FormulaBuilder, Late, Tasks, with_property
 
 # ruff: noqa: B023 - variables of loops in functions are what this is about
 
@@ -72,7 +72,7 @@ def asked_of_steps(_: Late) -> Formula[Tasks]:
     [all_made_before, made_in_a_list, one_of_a_list, one_of_a_map, made_in_a_loop, made_in_a_while,
      over_what_a_loop_computes, held_by_another, asked_of_steps],
 )  # fmt: skip
-def test_a_lambda_from_a_finished_loop_is_refused(made: Made) -> None:
+def test_a_lambda_from_a_finished_loop_is_refused(made: FormulaBuilder) -> None:
     """It would see only the last iteration's value. The error points at it and suggests `i=i`."""
     with pytest.raises(SpecError) as refused:
         run(with_property(made))

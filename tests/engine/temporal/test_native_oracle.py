@@ -19,7 +19,7 @@ from tests.engine.temporal.walks import CONSTANTS, Case, Tree, Walk, formula
 pytestmark = pytest.mark.skipif("native" not in ENGINES, reason="only the reference engine is tested")
 
 MANY = st.lists(claims, min_size=6, max_size=10).map(tuple)
-"""Compiling a model takes longest, so each is asked much."""
+"""Compiling a model takes most of the time, so each model gets many properties."""
 
 
 def with_properties(case: Case, extra_trees: tuple[Tree, ...]) -> Walk:

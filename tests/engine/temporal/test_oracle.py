@@ -85,7 +85,7 @@ TWICE_REMOVED = Case(
     ("eventually", ("in", 4)),
     (GOES_ON, AWAY, ("strong", "hop", ("side", False))),
 )
-"""And so with two assumptions, one vertex each."""
+"""The same case with two assumptions, one for each vertex."""
 
 WAY = Walk(jumps=((0, 1), (1, 2), (2, 3)))
 NESTED = (

@@ -325,7 +325,7 @@ def test_a_callback_is_confined(run):
     assert run("process process", "", body, "check {} --engine asyncio").exit_code == 2
 
 
-PLACES = [
+LOCATIONS = [
     f"{spec} {name}"
     for spec, names in {
         "plain": "action property",
@@ -338,7 +338,7 @@ PLACES = [
 ]
 
 
-@pytest.mark.parametrize("location", PLACES)
+@pytest.mark.parametrize("location", LOCATIONS)
 def test_every_place_is_confined(run, location):
     assert_refused(run(location, DB, "DB.execute(DELETE)"))
 
@@ -361,7 +361,7 @@ OWN_COMMANDS = {
     ("location", "command"),
     [
         (location, command)
-        for location in PLACES
+        for location in LOCATIONS
         for command in (*COMMANDS, *OWN_COMMANDS.get(location.split()[0], ()))
     ],
 )

@@ -40,7 +40,7 @@ ONE_ANSWER = {
     "s.nodes.isdisjoint(s.sets)": "Compare values of one type.",
     "not s.phase": "Write an explicit comparison.",
 }
-"""Each with what to write instead."""
+"""Each case has the suggested replacement."""
 
 
 @pytest.mark.filterwarnings("ignore::SyntaxWarning")

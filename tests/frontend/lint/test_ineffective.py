@@ -42,7 +42,7 @@ LESS = {
     return False
     """: "`case Ping` matches everything",
 }
-"""Each with the beginning of its warning."""
+"""Each case has the beginning of its warning."""
 
 ALL = [
     "return len(s.log) >= 1 or len(s.log) == 0 or s.n >= 0 and True",
@@ -96,10 +96,10 @@ def _lint(body: str, folder: Path, head: str = "def tried(self, s: State) -> boo
     return lint(declaration("\n".join([head, *("    " + line[indent:] for line in lines)]), folder))
 
 
-@pytest.mark.parametrize(("body", "begins"), LESS.items())
-def test_ineffective_code_gets_a_warning(body: str, begins: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("body", "prefix"), LESS.items())
+def test_ineffective_code_gets_a_warning(body: str, prefix: str, tmp_path: Path) -> None:
     (warning,) = _lint(body, tmp_path)
-    assert warning.startswith(begins)
+    assert warning.startswith(prefix)
     assert "(tried_spec.py, line " in warning
 
 
@@ -119,9 +119,9 @@ def test_a_step_property_that_misuses_its_states_gets_a_warning(
     parameters: str, expected: tuple[str, str], tmp_path: Path
 ) -> None:
     """The state before the step must come first, and both states must be read."""
-    test, begins = expected
+    test, prefix = expected
     head = f"@always\ndef tried(self, {parameters}) -> bool:"
-    assert _lint(f"return {test}", tmp_path, head)[0].startswith(begins)
+    assert _lint(f"return {test}", tmp_path, head)[0].startswith(prefix)
 
 
 def test_a_correct_step_property_gets_no_warning(tmp_path: Path) -> None:

@@ -40,7 +40,7 @@ def check_spec(folder: Path, base: str, own: str = "pass") -> Result:
 
 
 @pytest.mark.parametrize(
-    ("base", "own", "advice"),
+    ("base", "attributes", "advice"),
     [
         ("timeouts = 2", "pass", "timeouts: int = 2"),
         ("pass", "crashes = 1", "crashes: int = 1"),
@@ -56,9 +56,9 @@ def check_spec(folder: Path, base: str, own: str = "pass") -> Result:
         ("pass", "@action\n    def crashes(self, s): pass", "rename"),
     ],
 )
-def test_a_budget_must_be_a_typed_constant(base: str, own: str, advice: str, tmp_path: Path) -> None:
+def test_a_budget_must_be_a_typed_constant(base: str, attributes: str, advice: str, tmp_path: Path) -> None:
     with pytest.raises(SpecError) as caught:
-        check_spec(tmp_path, base, own)
+        check_spec(tmp_path, base, attributes)
     (problem,) = (problem for problem in caught.value.problems if problem.code == "process/fault")
     assert advice in problem.instead
     assert problem.at is not None

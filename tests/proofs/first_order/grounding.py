@@ -73,7 +73,7 @@ class Instance:
             members, constant = sort.of
             size = self._sizes[members]
             enough = self._constants[constant] if constant else size // 2 + 1
-            self._quorums[sort] = [frozenset(some) for some in combinations(range(size), enough)]
+            self._quorums[sort] = [frozenset(subset) for subset in combinations(range(size), enough)]
         return self._quorums[sort]
 
     # -- formulas --
@@ -101,7 +101,8 @@ class Instance:
                 join = self.circuit.all if formula.every else self.circuit.any
                 choices = product(*(self.members(variable.sort) for variable in variables))
                 return join(
-                    self.holds(body, {**env, **dict(zip(variables, some, strict=True))}) for some in choices
+                    self.holds(body, {**env, **dict(zip(variables, subset, strict=True))})
+                    for subset in choices
                 )
         raise TypeError(formula)
 

@@ -30,7 +30,7 @@ from checker.proofs.first_order.efforts import QUICK
 from checker.proofs.first_order.induction import InductionProver
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
-from tests.proofs.first_order.two_encodings import BothWays
+from tests.proofs.first_order.two_encodings import TwoEncodings
 
 
 class Node(Sort):
@@ -39,7 +39,7 @@ class Node(Sort):
 
 def proved_claims(model: Any) -> set[str]:
     """Return the claims that the prover for any size proves at low effort."""
-    claims = BothWays(model).claims
+    claims = TwoEncodings(model).claims
     names = [*claims.pre_state, WELL_DEFINED, DEADLOCK]
     return set(InductionProver(claims, Session(), (QUICK,)).find_inductive_subset(names, ()).invariant)
 
@@ -117,7 +117,7 @@ def test_quorum_larger_than_the_sort_is_not_assumed_to_exist() -> None:
 
 @pytest.mark.parametrize(("nodes", "quorum"), [(3, 2), (4, 3), (4, 4)])
 def test_grounded_formulas_agree_with_the_fixed_size_prover_for_every_quorum(nodes: int, quorum: int) -> None:
-    both = BothWays(Vote(nodes=nodes, quorum=quorum))
+    both = TwoEncodings(Vote(nodes=nodes, quorum=quorum))
     assert both.written_out() == both.unrolled()
 
 

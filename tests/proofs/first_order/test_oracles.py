@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from checker.library.discovery import find
-from tests.proofs.first_order.two_encodings import BothWays
+from tests.proofs.first_order.two_encodings import TwoEncodings
 
 CASES: list[tuple[str, dict[str, Any]]] = [
     *(("two-phase-commit", {"rms": size}) for size in (1, 2, 3, 4)),
@@ -26,7 +26,7 @@ CASES: list[tuple[str, dict[str, Any]]] = [
 
 def agree(model: Any, drop: frozenset[str] = frozenset()) -> None:
     """Assert that the grounded formulas and the fixed-size prover give the same answers."""
-    both = BothWays(model, drop)
+    both = TwoEncodings(model, drop)
     expected, outcomes = both.unrolled(), both.written_out()
     assert outcomes == expected
 

@@ -17,7 +17,7 @@ from checker.proofs.first_order.efforts import QUICK
 from checker.proofs.first_order.induction import InductionProver, InductionResult
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
-from tests.proofs.first_order.two_encodings import BothWays
+from tests.proofs.first_order.two_encodings import TwoEncodings
 
 FALSE = {
     "two-phase-commit-decides-early": "consistency",
@@ -56,7 +56,7 @@ FALSE = {
     "pessimistic-lock-releases-anybodys": "at_most_one_valid_lease",
     "pessimistic-lock-grants-at-once": "at_most_one_valid_lease",
 }
-"""For each broken variant a property that some behaviour violates."""
+"""For each broken variant, a property that some behaviour violates."""
 
 STEPS = {
     "pessimistic-lock-without-fencing": "stale_writes_are_fenced",
@@ -64,12 +64,12 @@ STEPS = {
     "pessimistic-lock-forgets-tokens": "stale_writes_are_fenced",
     "pessimistic-lock-alone": "only_the_last_holder_writes",
 }
-"""The same of properties of steps."""
+"""The same for step properties."""
 
 
 def proved_claims(model: Any, without: frozenset[str] = frozenset()) -> list[str]:
     """Return the claims that the prover for any size proves at low effort."""
-    return induction(BothWays(model).claims, without).invariant
+    return induction(TwoEncodings(model).claims, without).invariant
 
 
 def induction(claims: Claims, without: frozenset[str]) -> InductionResult:
@@ -95,7 +95,7 @@ LEMMAS = [lemma.name for lemma in declare(find("two-phase-commit")()).lemmas]
 def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str) -> None:
     """Each lemma is needed for three resource managers, and therefore in a proof for any number."""
     model = find("two-phase-commit")()
-    claims = BothWays(model).claims
+    claims = TwoEncodings(model).claims
     assert set(claims.pre_state) <= set(proved_claims(model))
     assert set(induction(claims, frozenset({lemma})).invariant) < {*claims.pre_state, WELL_DEFINED} - {lemma}
 
@@ -148,5 +148,5 @@ def test_a_claim_that_fails_from_size_five_is_not_proved(model: Party) -> None:
 @pytest.mark.parametrize(("guests", "holds"), [(4, True), (5, False)])
 def test_the_grounded_claim_fails_from_size_five(guests: int, holds: bool) -> None:
     """This shows that the previous test does not pass merely for lack of solver effort."""
-    outcomes = BothWays(Party(guests=guests)).written_out()
+    outcomes = TwoEncodings(Party(guests=guests)).written_out()
     assert outcomes["four_fit", "guest_enters"] is not holds

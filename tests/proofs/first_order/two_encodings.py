@@ -37,7 +37,7 @@ def possible(circuit: Circuit, lits: list[Lit]) -> bool:
     return answer.status == "sat"
 
 
-class BothWays:
+class TwoEncodings:
     """One model in both encodings. Each decides whether an action can violate a conjunct."""
 
     def __init__(self, model: Any, drop: frozenset[str] = frozenset()) -> None:
@@ -111,7 +111,7 @@ class BothWays:
 
 def outside(model: Any) -> Unsupported | None:
     """Return why an action of the model cannot be encoded, or None if all can."""
-    both = BothWays(model)
+    both = TwoEncodings(model)
     try:
         for action in both.claims.actions:
             both.claims.steps(action)

@@ -70,16 +70,16 @@ def test_a_proof_without_a_memory_limit_continues_with_a_note(
 
 def test_a_solver_thread_falls_back_to_a_smaller_stack(monkeypatch: pytest.MonkeyPatch) -> None:
     """This is needed under `ulimit -v`. The stack size for other threads is restored afterwards."""
-    start, tried = threading.Thread.start, []
+    start, sizes = threading.Thread.start, []
 
     def limited(thread: threading.Thread) -> None:
-        tried.append(threading.stack_size())
-        if tried[-1] > STACK_SIZES[-1]:
+        sizes.append(threading.stack_size())
+        if sizes[-1] > STACK_SIZES[-1]:
             raise RuntimeError("can't start new thread")
         start(thread)
 
     monkeypatch.setattr(threading.Thread, "start", limited)
     before = threading.stack_size()
     assert SolverThread(lambda: 7, lambda: None).result(Stopwatch(None, None)) == (7, "")
-    assert tried == list(STACK_SIZES)
+    assert sizes == list(STACK_SIZES)
     assert threading.stack_size() == before

@@ -31,7 +31,7 @@ PIGEONS = "\n".join(
         ),
     ]
 )
-"""One pigeon more than holes: no solver of clauses comes to an end."""
+"""One more pigeon than holes, which no SAT solver can finish."""
 
 
 def run_program(program: str) -> str:

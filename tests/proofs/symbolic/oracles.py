@@ -16,7 +16,7 @@ from checker.proofs.symbolic.lifting import decode, lift, lits_of
 from checker.proofs.symbolic.transition_formulas import SymbolicModel, SymbolicStep
 from checker.proofs.symbolic.values import Value
 from tests.compiler.interpreter.system import InterpretedSystem
-from tests.proofs.symbolic.pinned import Known, Simulation, Ways, find_assignment
+from tests.proofs.symbolic.pinned import Assignments, Known, Simulation, find_assignment
 
 STUCK = "stuck"
 
@@ -88,7 +88,9 @@ class OracleComparison:
         Sees to it as well that `within` says whether the outcome keeps its bounds, and that the successor
         then is the same state.
         """
-        assignments = Ways(self.model.circuit, variables, self.random).of(pins, [step.taken, step.stuck])
+        assignments = Assignments(self.model.circuit, variables, self.random).of(
+            pins, [step.taken, step.stuck]
+        )
         of = [at for at, _ in assignments]
         sim = Simulation(self.model.circuit, [known for _, known in assignments])
         actual: list[set[Any] | str] = [set() for _ in pins]

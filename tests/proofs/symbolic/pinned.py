@@ -224,7 +224,7 @@ def may_hold(circuit: Circuit, assignments: list[Known], unset: Iterable[int], l
 
 # -- choices --------------------------------------------------------------------------------------
 
-MOST = 4096
+MAX_ASSIGNMENTS = 4096
 """The most ways to set the variables of an action's choices that are tried."""
 
 
@@ -232,7 +232,7 @@ class TooManyWays(Exception):
     """Raised where not all of them can be tried."""
 
 
-class Ways:
+class Assignments:
     """Every way to set new variables, for a state that is known: of one part exactly one case holds.
 
     A variable that decides only whether something absent is chosen is set by chance.
@@ -268,8 +268,8 @@ class Ways:
                 options = [{variable: variable == chosen for variable in group} for chosen in group]
                 candidates = [(at, known | setting) for at, known in candidates for setting in options]
             unset -= set(group)
-            if len(candidates) > MOST * len(pins):
-                raise TooManyWays(f"more than {MOST:,} ways to set the variables of choices")
+            if len(candidates) > MAX_ASSIGNMENTS * len(pins):
+                raise TooManyWays(f"more than {MAX_ASSIGNMENTS:,} ways to set the variables of choices")
         return candidates
 
     def _decided(self, found: list[tuple[int, Known]], variable: int) -> list[tuple[int, Known]]:

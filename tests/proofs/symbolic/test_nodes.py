@@ -52,7 +52,7 @@ from tests.proofs.symbolic.pinned import Simulation, find_assignment
 NODE_CASES = [node for node, _ in CASES]
 
 DIVIDES = nodes.Equal(nodes.Arithmetic("//", number(2), Local("x", type=INT), type=INT), number(1), type=BOOL)
-"""What is stuck for one item of a sequence, which may come before or after the one that decides."""
+"""Expressions that are stuck for one item of a sequence, before or after the item that decides."""
 
 MORE: list[Expr] = [
     nodes.Concat((THE_SEQ, THE_SEQ, THE_SEQ), type=THE_SEQ.type),
@@ -93,7 +93,7 @@ TYPES: dict[str, FiniteType] = {
     "record": PREPARED,
     "state": PROGRAM.state,
 }
-"""What the names of the cases may be."""
+"""The possible types of the names in the cases."""
 
 FAR: dict[str, FiniteType] = {
     "seq": SeqType(IntType(-1, 98), 3),
@@ -103,7 +103,7 @@ FAR: dict[str, FiniteType] = {
     "option": UnionType((IntType(-1, 98), NoneType())),
     "none": UnionType((IntType(-1, 98), NoneType())),
 }
-"""The same where integers have bits, sets and bags symbolic members."""
+"""The same, with integers as bits, and sets and bags with symbolic members."""
 
 
 def free_variables(node: Expr) -> Iterator[tuple[str, FiniteType]]:
@@ -131,7 +131,7 @@ def operators(node: Expr) -> set[str]:
     return {part.operator for part in parts(node) if isinstance(part, nodes.Arithmetic)}
 
 
-class Opened:
+class SymbolicCase:
     """A case with names instead of literals, and with leaves that may be stuck or absent."""
 
     def __init__(self, node: Expr, *, partial: bool = False, sparse: bool = False) -> None:
@@ -193,10 +193,10 @@ def small(type_: FiniteType, random: Random) -> Any:
         case IntType():
             return random_value(near[IntType](type_), random)
         case SeqType(item, limit) | SetType(item, limit):
-            some = [
+            items = [
                 small(item, random) for _ in range(random.randrange(limit + 1 if limit is not None else 4))
             ]
-            return tuple(some) if isinstance(type_, SeqType) else frozenset(some)
+            return tuple(items) if isinstance(type_, SeqType) else frozenset(items)
         case BagType(item=IntType() as item):
             return random_value(attrs.evolve(type_, item=near[IntType](item)), random)
         case MapType(key, value):
@@ -256,16 +256,16 @@ def test_a_node_agrees_with_the_interpreter_on_symbolic_operands(
     index: int, representation: str, numbers: str
 ) -> None:
     """This includes operands that are stuck, and sequences with absent items."""
-    opened = Opened(MANY[index], partial=representation == "partial", sparse=representation == "sparse")
-    kinds = opened.kinds(TYPES, NUMBERS[numbers])
+    case = SymbolicCase(MANY[index], partial=representation == "partial", sparse=representation == "sparse")
+    kinds = case.kinds(TYPES, NUMBERS[numbers])
     if numbers == "bits" and isinstance(MANY[index], nodes.Range):
         with pytest.raises(TooLarge, match="a bound of a range has more than 64 possible values"):
-            agree(opened.node, kinds, 60)
+            agree(case.node, kinds, 60)
     elif numbers == "bits" and "**" in operators(MANY[index]):
         with pytest.raises(TooLarge, match="a power has an exponent with more than 64 possible values"):
-            agree(opened.node, kinds, 60)
+            agree(case.node, kinds, 60)
     else:
-        agree(opened.node, kinds, 60)
+        agree(case.node, kinds, 60)
 
 
 @pytest.mark.parametrize(
@@ -273,8 +273,8 @@ def test_a_node_agrees_with_the_interpreter_on_symbolic_operands(
 )
 def test_a_node_agrees_with_the_interpreter_on_types_too_large_to_enumerate(index: int) -> None:
     """The sets and bags have symbolic members, out of thousands of possible values."""
-    opened = Opened(MANY[index])
-    agree(opened.node, opened.kinds({**TYPES, **FAR}, NUMBERS["few"]), 60)
+    case = SymbolicCase(MANY[index])
+    agree(case.node, case.kinds({**TYPES, **FAR}, NUMBERS["few"]), 60)
 
 
 def test_every_node_class_has_a_handler_and_a_test_case() -> None:

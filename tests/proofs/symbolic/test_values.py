@@ -255,19 +255,21 @@ WIDER: list[tuple[FiniteType, FiniteType]] = [
 def test_the_bounds_check_agrees_with_the_type(type_: FiniteType, wider: FiniteType) -> None:
     """The inputs are constants and symbolic values of a wider type."""
     random = Random(5)
-    some = [random_value(wider, random) for _ in range(60)] + [random_value(type_, random) for _ in range(60)]
+    samples = [random_value(wider, random) for _ in range(60)] + [
+        random_value(type_, random) for _ in range(60)
+    ]
     c = Circuit()
-    value, pins = fresh_with_pins(c, wider, "x", some)
+    value, pins = fresh_with_pins(c, wider, "x", samples)
     sim = Simulation(c, pins)
     word = sim.word(within(c, type_, value))
-    kept = [type_.fault(item) is None for item in some]
-    assert [bool(word >> index & 1) for index in range(len(some))] == kept
-    assert [within(c, type_, lift(wider, item)) == TRUE for item in some] == kept
+    kept = [type_.fault(item) is None for item in samples]
+    assert [bool(word >> index & 1) for index in range(len(samples))] == kept
+    assert [within(c, type_, lift(wider, item)) == TRUE for item in samples] == kept
     assert True in kept
     assert False in kept
     inside = [index for index, keeps in enumerate(kept) if keeps]
     tidy = decode_all(c, [pins[index] for index in inside], type_, normalise(c, type_, value))
-    assert tidy == [some[index] for index in inside]
+    assert tidy == [samples[index] for index in inside]
 
 
 @every_kind

@@ -211,25 +211,25 @@ def test_a_revision_has_its_own_production_code(
 def test_processes_and_what_they_call_are_mutated(write: Write) -> None:
     """A method that a property calls is not, and the original code is restored."""
     spec = write("spec.py", WHOLE)
-    tried = mutate(MutationRequest(spec, at_once=1)).tried
-    fates = {(mutant.method, mutant.text, mutant.instead): mutant.fate for mutant in tried}
+    mutants = mutate(MutationRequest(spec, at_once=1)).tried
+    fates = {(mutant.method, mutant.text, mutant.instead): mutant.fate for mutant in mutants}
     call = "await store.cas(old, old + 1)"
     assert fates["increment", call, f"{call} or True"] == "noticed"
     assert fates["Store.cas", "self.value != old", "False"] == "noticed"
     assert fates["Store.cas", "self.value = new", "pass"] == "noticed"
-    assert {mutant.method for mutant in tried} == {"increment", "Store.cas", "Counter.client"}
-    assert {mutant.file for mutant in tried} == {spec}
+    assert {mutant.method for mutant in mutants} == {"increment", "Store.cas", "Counter.client"}
+    assert {mutant.file for mutant in mutants} == {spec}
     assert "undecided" not in fates.values()
 
 
 def test_draft_actions_are_mutated(write: Write) -> None:
     """A survivor comes with the change to the state that only it makes."""
     spec = write("spec.py", QUEUE)
-    tried = {
+    mutants = {
         (mutant.text, mutant.instead): mutant for mutant in mutate(MutationRequest(spec, at_once=1)).tried
     }
-    assert tried["s.count += 1", "pass"].by == tried["s.items.pop()", "pass"].by == ("counted",)
-    assert "count: 2 → 3" in tried["s.count < 2", "s.count <= 2"].note
+    assert mutants["s.count += 1", "pass"].by == mutants["s.items.pop()", "pass"].by == ("counted",)
+    assert "count: 2 → 3" in mutants["s.count < 2", "s.count <= 2"].note
 
 
 def test_no_mutant_makes_a_step_loop_forever(write: Write) -> None:
@@ -370,5 +370,5 @@ class Counter(Model[State]):
 def test_a_mutant_is_not_killed_by_what_the_original_also_does(tmp_path: Path) -> None:
     """On Python 3.11 the invariant fails whenever the coroutines are run, as a cancelled call stays in flight."""
     (spec := tmp_path / "cancelled.py").write_text(CANCELLED_AT_ONCE)
-    tried = mutate(MutationRequest(str(spec), at_once=1)).tried
-    assert [mutant.fate for mutant in tried if mutant.text == "self.fallback = 0"] == ["undecided"]
+    mutants = mutate(MutationRequest(str(spec), at_once=1)).tried
+    assert [mutant.fate for mutant in mutants if mutant.text == "self.fallback = 0"] == ["undecided"]

@@ -11,7 +11,7 @@ import pytest
 from checker.frontend.equivalence.same_code import SameCode
 from checker.library.discovery import load_file
 
-BESIDE = {
+INDIRECT_CHANGES = {
     "a module constant": "LIMIT = {v}\ndef asked():\n    return LIMIT",
     "a list": "LIMIT = [{v}]\ndef asked():\n    return LIMIT[0]",
     "functions in a dictionary": "TABLE = dict(a=lambda: {v})\ndef asked():\n    return TABLE['a']()",
@@ -45,17 +45,17 @@ def load_function(folder: Path, text: str) -> Any:
     return load_file(file).asked
 
 
-@pytest.mark.parametrize("case", BESIDE)
+@pytest.mark.parametrize("case", INDIRECT_CHANGES)
 def test_a_change_to_a_value_that_a_function_reads_is_detected(tmp_path: Path, case: str) -> None:
-    first, other = (load_function(tmp_path, BESIDE[case].format(v=value)) for value in (0, 1))
+    first, other = (load_function(tmp_path, INDIRECT_CHANGES[case].format(v=value)) for value in (0, 1))
     assert first() != other()
     assert not SameCode().values(first, other)
 
 
-@pytest.mark.parametrize("case", BESIDE)
+@pytest.mark.parametrize("case", INDIRECT_CHANGES)
 def test_a_reloaded_file_has_the_same_code(tmp_path: Path, case: str) -> None:
     """Python creates new objects, and a docstring and a comment were added."""
-    text = BESIDE[case].format(v=1)
+    text = INDIRECT_CHANGES[case].format(v=1)
     first, other = (
         load_function(tmp_path, source) for source in (text, f'"""A file."""\n# Changed.\n{text}')
     )

@@ -50,7 +50,7 @@ class Lock(Model[State]):
 """
 BUG = (">= 1 else", ">= 2 else")
 
-WAYS: dict[str, dict[str, str]] = {
+VARIANTS: dict[str, dict[str, str]] = {
     "class attribute": {"LIMIT": "self.MOST", "#model": "MOST: ClassVar[int] = VALUE"},
     "private class attribute": {"LIMIT": "self.__most", "#model": "__most = VALUE"},
     "attribute by class name": {"LIMIT": "Lock.MOST", "#model": "MOST = VALUE"},
@@ -99,18 +99,18 @@ WAYS: dict[str, dict[str, str]] = {
 
 def lock(variant: str, value: int, *edits: tuple[str, str]) -> dict[str, str]:
     """The files of a lock whose property allows the given number of holders."""
-    spec = apply_edits(LOCK, *WAYS[variant].items(), *edits).replace("VALUE", str(value))
+    spec = apply_edits(LOCK, *VARIANTS[variant].items(), *edits).replace("VALUE", str(value))
     return {"spec.py": spec, "limits.py": f"MOST = {value}", "most.json": str(value)}
 
 
-@pytest.mark.parametrize("variant", WAYS)
+@pytest.mark.parametrize("variant", VARIANTS)
 def test_a_weakened_property_hides_no_loss(tmp_path: Path, variant: str) -> None:
     difference = compare(tmp_path, lock(variant, 1), lock(variant, 2, BUG), "Lock")
     assert (difference.exit_code, outcomes(difference)) == (1, {"exclusive": "lost"})
     assert "exclusive, as the old version defines it, fails" in render(difference)
 
 
-@pytest.mark.parametrize("variant", [variant for variant in WAYS if variant != "globals"])
+@pytest.mark.parametrize("variant", [variant for variant in VARIANTS if variant != "globals"])
 def test_an_unchanged_property_is_gained_by_a_fix(tmp_path: Path, variant: str) -> None:
     difference = compare(tmp_path, lock(variant, 1, BUG), lock(variant, 1), "Lock")
     assert (difference.exit_code, outcomes(difference)) == (0, {"exclusive": "gained"})
@@ -148,7 +148,7 @@ def test_the_explanation_uses_the_old_values(tmp_path: Path) -> None:
         (folder := tmp_path / str(index)).mkdir()
         (lost,) = compare(folder, lock(variant, 1), lock(variant, 2, BUG), "Lock").lost
         assert lost.new is not None
-        assert lost.new.why[0] == f"false: len(s.inside) <= {WAYS[variant]['LIMIT']}   (2 <= 1)"
+        assert lost.new.why[0] == f"false: len(s.inside) <= {VARIANTS[variant]['LIMIT']}   (2 <= 1)"
 
 
 PLAIN = apply_edits(LOCK, ("LIMIT", "1"))

@@ -32,7 +32,7 @@ START: dict[str, Any] = {
 }
 
 Answer = tuple[Any, int | None, Any]
-"""What comes back, its version, and the next state."""
+"""The result, its version, and the next state."""
 
 
 def answers(name: str, op: Operation, state: Any) -> Iterator[Answer]:
@@ -210,8 +210,8 @@ def iter_completions(operations: Sequence[Operation]) -> Iterator[list[Operation
     bound = [op for op in operations if op.outcome is Outcome.OK]
     free = [op for op in operations if op.outcome is Outcome.UNKNOWN]
     for count in range(len(free) + 1):
-        for some in combinations(free, count):
-            yield [*bound, *some]
+        for subset in combinations(free, count):
+            yield [*bound, *subset]
 
 
 def holds(name: str, model: str, operations: Sequence[Operation]) -> bool:
@@ -224,8 +224,8 @@ def holds(name: str, model: str, operations: Sequence[Operation]) -> bool:
             first(later, operation) for index, operation in enumerate(order) for later in order[index + 1 :]
         )
         and _possible(name, order, start, keys)
-        for some in iter_completions(operations)
-        for order in permutations(some)
+        for subset in iter_completions(operations)
+        for order in permutations(subset)
     )
 
 
@@ -251,28 +251,28 @@ def partial_orders(count: int) -> list[frozenset[tuple[int, int]]]:
 
 def causal(operations: Sequence[Operation]) -> bool:
     """True if there is a causal order in which each operation's causal past explains its response."""
-    return any(_causal(some) for some in iter_completions(operations))
+    return any(_causal(subset) for subset in iter_completions(operations))
 
 
-def _causal(some: Sequence[Operation]) -> bool:
+def _causal(subset: Sequence[Operation]) -> bool:
     session = {
         (a, b)
-        for a, first in enumerate(some)
-        for b, other in enumerate(some)
+        for a, first in enumerate(subset)
+        for b, other in enumerate(subset)
         if first.process == other.process and first.called < other.called and first.outcome is Outcome.OK
     }
     return any(
-        session <= order and all(_is_explained(some, order, index) for index in range(len(some)))
-        for order in partial_orders(len(some))
+        session <= order and all(_is_explained(subset, order, index) for index in range(len(subset)))
+        for order in partial_orders(len(subset))
     )
 
 
-def _is_explained(some: Sequence[Operation], order: frozenset[tuple[int, int]], index: int) -> bool:
-    read = some[index]
+def _is_explained(subset: Sequence[Operation], order: frozenset[tuple[int, int]], index: int) -> bool:
+    read = subset[index]
     if read.f != "read" or read.outcome is not Outcome.OK:
         return True
-    writes = [a for a, b in order if b == index and some[a].f == "write" and some[a].key == read.key]
+    writes = [a for a, b in order if b == index and subset[a].f == "write" and subset[a].key == read.key]
     if not writes:
         return read.result is None
     last = [a for a in writes if not any((a, b) in order for b in writes)]
-    return any(some[a].value == read.result for a in last)
+    return any(subset[a].value == read.result for a in last)

@@ -109,10 +109,10 @@ def test_a_set_with_removals_is_refused() -> None:
 def converges(name: str, updates: Sequence[Operation], reads: Sequence[Operation]) -> bool:
     """Try every order of the acknowledged updates, followed by some pending ones for each final read."""
     pending = [op.value for op in updates if op.outcome is Outcome.UNKNOWN]
-    late = [some for size in range(len(pending) + 1) for some in combinations(pending, size)]
+    late = [subset for size in range(len(pending) + 1) for subset in combinations(pending, size)]
     evaluate: Any = {"set": sorted, "counter": sum, "register": lambda values: [None, *values][-1]}[name]
     return any(
-        all(any(evaluate([*order, *some]) == read.result for some in late) for read in reads)
+        all(any(evaluate([*order, *subset]) == read.result for subset in late) for read in reads)
         for order in permutations(op.value for op in updates if op.known)
     )
 

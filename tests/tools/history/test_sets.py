@@ -63,9 +63,9 @@ def test_sorting_gives_a_valid_order_or_a_real_contradiction(once: bool) -> None
         assert result is not UNDECIDED
         if isinstance(result, Contradiction):
             outcomes["contradiction"] += 1
-            mine = {id(op) for op in result.operations}
+            reported_ids = {id(op) for op in result.operations}
             others = [
-                op if id(op) in mine else evolve(op, outcome=Outcome.UNKNOWN, result=None)
+                op if id(op) in reported_ids else evolve(op, outcome=Outcome.UNKNOWN, result=None)
                 for op in operations
                 if op.outcome is not Outcome.FAIL
             ]

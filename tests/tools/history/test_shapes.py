@@ -167,10 +167,10 @@ def test_a_queue_with_drains_agrees_with_brute_force(model: str) -> None:
     outcomes = set()
     for seed in range(400):
         operations = drain_history(seed)
-        whole = expand_drains(operations)
-        if len(whole) <= 7 and any(operation.f == "drain" and operation.known for operation in operations):
+        expanded = expand_drains(operations)
+        if len(expanded) <= 7 and any(operation.f == "drain" and operation.known for operation in operations):
             result = judge(operations, model=model)
-            assert result.holds == brute.holds("queue", model, whole), (seed, operations)
+            assert result.holds == brute.holds("queue", model, expanded), (seed, operations)
             outcomes.add(result.holds)
     assert outcomes == {True, False}
 

@@ -88,8 +88,8 @@ def linearizable(operations: list[Operation]) -> bool:
             first(later, operation) for index, operation in enumerate(order) for later in order[index + 1 :]
         )
         and possible(order)
-        for some in iter_completions(operations)
-        for order in permutations(some)
+        for subset in iter_completions(operations)
+        for order in permutations(subset)
     )
 
 

@@ -17,7 +17,7 @@ from checker.tools.history.wording import (
 )
 
 LOST = Outcome.UNKNOWN
-SAID = {
+DESCRIPTIONS = {
     "read → 1": Operation(0, "read", result=1, returned=1),
     "read → ?": Operation(0, "read", outcome=LOST),
     "write 2 → ?": Operation(0, "write", 2, outcome=LOST),
@@ -33,9 +33,9 @@ SAID = {
 }
 
 
-@pytest.mark.parametrize("words", SAID)
+@pytest.mark.parametrize("words", DESCRIPTIONS)
 def test_an_operation_is_formatted_with_its_response(words: str) -> None:
-    assert format_operation(SAID[words]) == words
+    assert format_operation(DESCRIPTIONS[words]) == words
 
 
 SHOWN = [

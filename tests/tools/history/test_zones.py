@@ -70,22 +70,22 @@ def test_the_order_respects_real_time_and_explains_the_responses() -> None:
 
 
 def test_a_contradiction_does_not_depend_on_the_other_operations() -> None:
-    tried = 0
+    attempts = 0
     for seed in range(500):
         operations = unique_writes_history(seed)
         result = linearize(operations)
         if isinstance(result, Contradiction):
-            mine = {id(operation) for operation in result.operations}
+            reported_ids = {id(operation) for operation in result.operations}
             others = [
                 operation
-                if id(operation) in mine
+                if id(operation) in reported_ids
                 else evolve(operation, outcome=Outcome.UNKNOWN, result=None)
                 for operation in operations
                 if operation.outcome is not Outcome.FAIL
             ]
             assert not brute.holds("register", "linearizable", others), seed
-            tried += 1
-    assert tried > 50
+            attempts += 1
+    assert attempts > 50
 
 
 def test_sorting_and_searching_blame_the_same_response(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -60,8 +60,8 @@ def test_every_mutant_in_the_library_is_tested_in_some_spec() -> None:
     left_out: set[Mutant] = set()
     for cls in correct:
         changes = changes_of(cls)
-        elsewhere = find_other_owners(cls, changes, changes_of)
-        tested |= {*changes} - elsewhere.keys()
-        left_out |= elsewhere.keys()
+        owners = find_other_owners(cls, changes, changes_of)
+        tested |= {*changes} - owners.keys()
+        left_out |= owners.keys()
     assert tested
     assert left_out <= tested

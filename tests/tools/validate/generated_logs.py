@@ -59,8 +59,8 @@ def _part(data: Any, random: Random) -> Any:
     if set(data) == {"#map"}:
         return _part_of_pairs(data["#map"], random)
     if set(data) == {"#set"}:
-        some = [member for member in data["#set"] if random.random() < 0.6]
-        return random.choice([data, data["#set"], {"#has": some}])
+        subset = [member for member in data["#set"] if random.random() < 0.6]
+        return random.choice([data, data["#set"], {"#has": subset}])
     if set(data) == {"tag", "value"}:
         return {"tag": data["tag"], "value": _part(data["value"], random)}
     if not any(name.startswith("#") for name in data):
@@ -70,13 +70,15 @@ def _part(data: Any, random: Random) -> Any:
 
 def _part_of_pairs(pairs: list[Any], random: Random) -> Any:
     """Return some keys of a map, or some members of a bag. In these tests, the members of bags are records."""
-    some = [pair for pair in pairs if random.random() < 0.6]
+    subset = [pair for pair in pairs if random.random() < 0.6]
     if any(isinstance(key, dict) and "#tup" not in key for key, _ in pairs):
-        return random.choice([{"#map": pairs}, {"#has": [member for member, _ in some]}])
-    if not some:
+        return random.choice([{"#map": pairs}, {"#has": [member for member, _ in subset]}])
+    if not subset:
         return {"#map": pairs}
-    parts = [[key, _part(value, random)] for key, value in some]
-    return {"#map": parts} if isinstance(some[0][0], dict) else random.choice([{"#map": parts}, dict(parts)])
+    parts = [[key, _part(value, random)] for key, value in subset]
+    return (
+        {"#map": parts} if isinstance(subset[0][0], dict) else random.choice([{"#map": parts}, dict(parts)])
+    )
 
 
 def write(folder: Path, logs: Sequence[Sequence[Written]]) -> list[Path]:
@@ -101,20 +103,20 @@ def validate_logs(
 # -- the naive search --
 
 
-def matches(logged: Any, whole: Any) -> bool:
+def matches(logged: Any, complete: Any) -> bool:
     """True if a partial logged value matches a complete one. Both are JSON."""
     if isinstance(logged, dict) and "#has" in logged:
-        return all(member in whole["#set"] for member in logged["#has"])
-    if isinstance(logged, dict) and isinstance(whole, dict) and "#map" in whole:
+        return all(member in complete["#set"] for member in logged["#has"])
+    if isinstance(logged, dict) and isinstance(complete, dict) and "#map" in complete:
         pairs = logged.get("#map", list(logged.items()))
-        return all(any(key == k and matches(value, v) for k, v in whole["#map"]) for key, value in pairs)
-    if isinstance(logged, dict) and isinstance(whole, dict):
-        return all(name in whole and matches(value, whole[name]) for name, value in logged.items())
-    if isinstance(logged, list) and isinstance(whole, dict):
-        return sorted(map(json.dumps, logged)) == sorted(map(json.dumps, whole["#set"]))
-    if isinstance(logged, list) and isinstance(whole, list):
-        return len(logged) == len(whole) and all(map(matches, logged, whole))
-    return bool(logged == whole)
+        return all(any(key == k and matches(value, v) for k, v in complete["#map"]) for key, value in pairs)
+    if isinstance(logged, dict) and isinstance(complete, dict):
+        return all(name in complete and matches(value, complete[name]) for name, value in logged.items())
+    if isinstance(logged, list) and isinstance(complete, dict):
+        return sorted(map(json.dumps, logged)) == sorted(map(json.dumps, complete["#set"]))
+    if isinstance(logged, list) and isinstance(complete, list):
+        return len(logged) == len(complete) and all(map(matches, logged, complete))
+    return bool(logged == complete)
 
 
 class Plodder:
@@ -136,8 +138,8 @@ class Plodder:
         for index, arguments, after in self.system.successors(state):
             action = self.declaration.actions[index]
             encoded = {p.name: encode(a, p.type) for p, a in zip(action.parameters, arguments, strict=True)}
-            whole = {"action": action.name, "arguments": encoded, "state": self._written(after)}
-            steps.append((whole, after))
+            complete = {"action": action.name, "arguments": encoded, "state": self._written(after)}
+            steps.append((complete, after))
         return steps
 
     def _written(self, state: Any) -> Any:
@@ -152,8 +154,8 @@ class Plodder:
                 if self._still(log[0], state) and self._from(state, rest, 0):
                     return True
                 if any(
-                    matches(log[0], whole) and self._from(after, rest, 0)
-                    for whole, after in self.steps(state)
+                    matches(log[0], complete) and self._from(after, rest, 0)
+                    for complete, after in self.steps(state)
                 ):
                     return True
         return unlogged < self.skip and any(

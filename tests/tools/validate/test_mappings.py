@@ -24,9 +24,9 @@ def validate() -> Validate:
 
 
 def test_a_copy_of_a_mapping_is_named_by_its_file(validate: Validate, tmp_path: Path) -> None:
-    mine = tmp_path / "mine.py"
-    mine.write_text(COPY.read_text())
-    for target in (str(mine), f"{mine}:EtcdNode"):
+    mapping_file = tmp_path / "mine.py"
+    mapping_file.write_text(COPY.read_text())
+    for target in (str(mapping_file), f"{mapping_file}:EtcdNode"):
         result = validate("raft", "--from", target, TRACE)
         assert (result.exit_code, result.output.splitlines()[-1]) == (
             0,
@@ -35,9 +35,9 @@ def test_a_copy_of_a_mapping_is_named_by_its_file(validate: Validate, tmp_path: 
 
 
 def test_an_error_in_a_mapping_is_not_blamed_on_the_log(validate: Validate, tmp_path: Path) -> None:
-    mine = tmp_path / "mine.py"
-    mine.write_text(COPY.read_text().replace("self.rules.commits", "self.rules.comits"))
-    result = validate("raft", "--from", mine, TRACE)
+    mapping_file = tmp_path / "mine.py"
+    mapping_file.write_text(COPY.read_text().replace("self.rules.commits", "self.rules.comits"))
+    result = validate("raft", "--from", mapping_file, TRACE)
     assert result.exit_code == 2
     assert "has no attribute 'comits'" in result.output
     assert "mine.py:" in result.output

@@ -14,7 +14,7 @@ from tests.programs.random_source import Chance
 
 STATES = 6
 FLAGS = ("-Wno-tautological-compare", "-Wno-unused-but-set-variable")
-"""Generated models ask whether x differs from x, and compute what nobody reads."""
+"""Generated models compare x with itself, and compute values that are never read."""
 
 
 def agrees(seed: int, folder: Path) -> bool:

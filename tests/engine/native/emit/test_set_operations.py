@@ -45,7 +45,7 @@ TWO, THREE = UnionType((LEFT, RIGHT)), UnionType((LEFT, MIDDLE, RIGHT))
 LEFTS, RIGHTS, TWOS, THREES = (SetType(type_, 40) for type_ in (LEFT, RIGHT, TWO, THREE))
 DIGITS, NUMBERS = SetType(IntType(0, 9)), SetType(WIDE, 40)
 NARROWER: dict[SetType, list[SetType]] = {THREES: [TWOS, LEFTS, RIGHTS], TWOS: [LEFTS, RIGHTS]}
-MADE: dict[FiniteType, list[RecordType]] = {
+MEMBER_TYPES: dict[FiniteType, list[RecordType]] = {
     LEFT: [LEFT], RIGHT: [RIGHT], TWO: [LEFT, RIGHT], THREE: [LEFT, MIDDLE, RIGHT],
 }  # fmt: skip
 KINDS = [LEFTS, TWOS, THREES, THREES, DIGITS, NUMBERS]
@@ -65,7 +65,7 @@ def make_member(random: Random, type_: FiniteType, number: Expr) -> Expr:
     """An expression of the given member type, built from a number."""
     if isinstance(type_, IntType):
         return number
-    option = random.choice(MADE[type_])
+    option = random.choice(MEMBER_TYPES[type_])
     record = n.MakeRecord((number,), type=option)
     return record if option == type_ else n.Coerce(record, type=type_)
 
@@ -137,10 +137,12 @@ def generate_c(case: Expr) -> list[str]:
 
 def chain(operator: Literal["|", "&", "-", "^"], type_: SetType, terms: int, *, widened: bool) -> Expr:
     """A chain of `terms` operands joined by one operator, optionally coerced to a wider type."""
-    whole: Expr = Local("digits", type=DIGITS) if type_ == DIGITS else comprehension(Random(0), type_, "x")
+    universe: Expr = Local("digits", type=DIGITS) if type_ == DIGITS else comprehension(Random(0), type_, "x")
     for number in range(terms - 1):
-        whole = n.SetOperation(operator, whole, comprehension(Random(0), type_, str(number)), type=type_)
-    return n.Coerce(whole, type=THREES) if widened else whole
+        universe = n.SetOperation(
+            operator, universe, comprehension(Random(0), type_, str(number)), type=type_
+        )
+    return n.Coerce(universe, type=THREES) if widened else universe
 
 
 @pytest.mark.parametrize("operator", OPERATORS[3:])

@@ -95,7 +95,7 @@ PAIRS: list[tuple[FiniteType, FiniteType]] = [
     (UnionType((SetType(SMALL), NODES)), MORE_SETS := UnionType((NODES, SetType(INT, 5), NoneType()))),
     (SetType(SMALL), MORE_SETS),
 ]
-"""What becomes what, in both directions where that makes sense."""
+"""Source and target types, in both directions where that makes sense."""
 
 
 @pytest.fixture(scope="module")

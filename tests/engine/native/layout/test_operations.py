@@ -311,6 +311,6 @@ def test_a_collection_fills_to_its_capacity_and_then_escapes(
 
 def test_every_operation_is_tested(library: tuple[Library, dict[str, list[Case]]]) -> None:
     """Bounds checks and packing are excluded, because they have their own tests."""
-    elsewhere = {"bound", "limit", "code", "pack", "decode", "unpack"}
-    operations = {operation for operation, _ in OPERATIONS} - elsewhere
+    tested_elsewhere = {"bound", "limit", "code", "pack", "decode", "unpack"}
+    operations = {operation for operation, _ in OPERATIONS} - tested_elsewhere
     assert set(library[1]) == operations == set(NAMES)

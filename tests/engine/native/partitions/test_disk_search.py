@@ -163,10 +163,10 @@ def test_a_search_with_too_little_memory_can_be_resumed(
 
 def test_only_files_of_the_search_are_removed(tmp_path: Path) -> None:
     """An existing folder is kept, along with the user's files in it."""
-    own = tmp_path / "states-of-the-union.txt"
-    own.write_text("mine", encoding="utf-8")
+    user_file = tmp_path / "states-of-the-union.txt"
+    user_file.write_text("mine", encoding="utf-8")
     assert native(TwoPhaseCommit(rms=3), disk=tmp_path).holds
-    assert [path.name for path in tmp_path.iterdir()] == [own.name]
+    assert [path.name for path in tmp_path.iterdir()] == [user_file.name]
 
 
 def test_resuming_a_kept_search_gives_the_same_result(tmp_path: Path) -> None:
@@ -289,9 +289,9 @@ def save_search(folder: Path) -> Path:
 def test_damaged_files_are_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A truncated file or a changed byte gives an error, never a result."""
     monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(1))
-    whole = save_search(tmp_path / "whole")
+    intact = save_search(tmp_path / "whole")
     draw = random.Random(0)
-    for path in sorted(whole.iterdir()):
+    for path in sorted(intact.iterdir()):
         content = path.read_bytes()
         index = draw.randrange(len(content)) if content else 0
         changed = content[:index] + bytes([content[index] ^ 1]) + content[index + 1 :] if content else b""
@@ -299,7 +299,7 @@ def test_damaged_files_are_detected(tmp_path: Path, monkeypatch: pytest.MonkeyPa
             if wrong == content:
                 continue
             folder = tmp_path / "wrong"
-            shutil.copytree(whole, folder)
+            shutil.copytree(intact, folder)
             (folder / path.name).write_bytes(wrong)
             with pytest.raises(CallError) as caught:
                 native(TwoPhaseCommit(rms=5), symmetry=False, disk=DiskOptions(folder, resume=True))

@@ -39,10 +39,12 @@ def test_progress_on_disk_is_monotonic(tmp_path: Path, monkeypatch: pytest.Monke
     before = native(MODEL, symmetry=False, max_depth=4, disk=DiskOptions(folder, parts=4)).states
     monkeypatch.setattr(PassScheduler, "_fits", limit_partitions(1))
     monkeypatch.setattr(DiskSearch, "_run_until_suspended", looking)
-    whole = native(MODEL, symmetry=False, disk=DiskOptions(folder, resume=True), progress=seen.append).states
+    complete = native(
+        MODEL, symmetry=False, disk=DiskOptions(folder, resume=True), progress=seen.append
+    ).states
     seen = [progress for progress in seen if progress.detail and progress.states]
     assert (seen[0].states, seen[0].generated_before) == (before.distinct, before.generated)
-    assert (seen[-1].states, seen[-1].generated) == (whole.distinct, whole.generated)
+    assert (seen[-1].states, seen[-1].generated) == (complete.distinct, complete.generated)
     for earlier, later in pairwise(seen):
         assert earlier.states <= later.states
         assert earlier.generated <= later.generated

@@ -67,8 +67,8 @@ def generate_c(state: RecordType, sorts: Sequence[SortType]) -> str:
     assert part is not None
     defines = {"STATE_WORDS": str(packed.words), "SYMMETRY": "1", **part.defines}
     head = "".join(f"#define {key} {value}\n" for key, value in defines.items())
-    own = f"typedef {name} State;\n" if name != "State" else ""
-    return "\n".join([head, PRELUDE, layouts.definitions(), own, packed.text, part.text, EXPORT])
+    typedef = f"typedef {name} State;\n" if name != "State" else ""
+    return "\n".join([head, PRELUDE, layouts.definitions(), typedef, packed.text, part.text, EXPORT])
 
 
 class Representatives:
@@ -150,11 +150,11 @@ def permute(value: Any, images: dict[Any, Any]) -> Any:
 def every_renaming(sorts: Sequence[SortType]) -> Iterator[dict[Any, Any]]:
     """All permutations of the members of the given sorts."""
     members = [list(sort.members()) for sort in sorts]
-    for chosen in product(*[permutations(some) for some in members]):
+    for chosen in product(*[permutations(group) for group in members]):
         yield {
             old: new
-            for some, goals in zip(members, chosen, strict=True)
-            for old, new in zip(some, goals, strict=True)
+            for group, goals in zip(members, chosen, strict=True)
+            for old, new in zip(group, goals, strict=True)
         }
 
 

@@ -212,8 +212,8 @@ def test_columns_give_the_same_result_without_bmi2(tmp_path: Path) -> None:
     random = Random(4)
     for _ in range(200):
         bits = [frozenset(node for node in NODES.members() if random.random() < 0.5) for _ in range(2)]
-        some = frozenset(client for client in CLIENTS.members() if random.random() < 0.5)
-        state = Box((Map({node: node in bits[0] for node in NODES.members()}), some, frozenset(), 2))
+        subset = frozenset(client for client in CLIENTS.members() if random.random() < 0.5)
+        state = Box((Map({node: node in bits[0] for node in NODES.members()}), subset, frozenset(), 2))
         assert plain.orbit(state) == quick.orbit(state)
 
 

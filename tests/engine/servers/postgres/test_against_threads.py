@@ -77,7 +77,7 @@ def test_the_search_has_every_real_outcome(connections, seed):
         for _ in range(ROUNDS):
             assert not play(connections[0], [f"DROP TABLE IF EXISTS cell; {CELLS}"])
             generators = [random.Random(dice.random()) for _ in scripts]
-            pauses = [lambda own=own: time.sleep(own.expovariate(500)) for own in generators]
+            pauses = [lambda own=generator: time.sleep(own.expovariate(500)) for generator in generators]
             seen = tuple(pool.map(play, connections, scripts, pauses))
             cells = zip(
                 *(play(connections[0], [f"SELECT {c} FROM cell ORDER BY k"]) for c in "kv"), strict=True

@@ -116,10 +116,10 @@ def test_an_atomic_update_is_not_lost(update):
 
 def test_a_lock_excludes():
     def work(_):
-        if (own := CLIENT.lock("lock")).acquire(blocking_timeout=0.15):
+        if (lock := CLIENT.lock("lock")).acquire(blocking_timeout=0.15):
             assert CLIENT.incr("n") == 1
             CLIENT.decr("n")
-            own.release()
+            lock.release()
 
     assert not check(work, work, total=["0"]).violated
 

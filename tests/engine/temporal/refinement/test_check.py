@@ -116,8 +116,8 @@ def test_the_ir_agrees_with_cpython_on_any_pair_of_states(model: Model[Any], ste
     refinement = declaration.refinements[0]
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
     plain = with_refinements(compile_model(declaration), declaration)
-    begins = attrs.evolve(initially(plain, refinement.name), name="begins")
-    plain = attrs.evolve(plain, properties=(*plain.properties, begins))
+    initial_predicate = attrs.evolve(initially(plain, refinement.name), name="begins")
+    plain = attrs.evolve(plain, properties=(*plain.properties, initial_predicate))
     verify(plain)
     states = some_states(model, 60)
     for program in (plain, optimise(plain)):

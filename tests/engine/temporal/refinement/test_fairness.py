@@ -107,10 +107,8 @@ def check_fairness(model: Model[Any]) -> TemporalOutcome:
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
     liveness = liveness_of(declaration, fairness_of([mapping]))
     meter = Meter(Budget(), None, None)
-    searched = search_by_python(
-        Task(declaration, (), CheckOptions(), meter, deadlock=False, liveness=liveness)
-    )
-    (outcome,) = searched.exploration.findings
+    search = search_by_python(Task(declaration, (), CheckOptions(), meter, deadlock=False, liveness=liveness))
+    (outcome,) = search.exploration.findings
     return outcome
 
 
