@@ -3,6 +3,9 @@
 Evaluating all of it would put floats, clock readings and unbounded retry counters into the state. So only the
 errors that depend on the data are tested. The others occur whenever their line runs, and the replay finds them.
 An operation that is not known to have only those two kinds of error is *doubtful*, and no proof relies on it.
+
+`_own_errors` writes the tests for one operation. Two independent questions say what those leave open: `_is_total`,
+whether it needs no replay, and `_is_covered`, whether one replay is enough. Keep the three in step.
 """
 
 from __future__ import annotations
@@ -12,29 +15,27 @@ import inspect
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from textwrap import indent
-from typing import Any, Literal, TypeGuard, get_args, get_origin
+from typing import Any, TypeGuard
 
 from checker.frontend.lowering import support
 from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.bindings import Value
 from checker.frontend.lowering.builder import Builder
-from checker.frontend.lowering.graph import UNKNOWN, Assign, Check, Operation, Unused, names_in, writes
+from checker.frontend.lowering.expression_facts import (
+    NEVER_NONE,
+    NUMERIC,
+    NUMERIC_ARITIES,
+    ExpressionFacts,
+    has_float,
+)
+from checker.frontend.lowering.graph import Assign, Check, Operation, Unused, names_in
 from checker.frontend.lowering.names import parse
-from checker.frontend.lowering.objects import class_of
-from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.owners import is_user_function
-from checker.lang.errors import Location, SpecError
-from checker.lang.hints import field_hints_of
+from checker.lang.errors import Location
 from checker.lang.plain import field_names
 from checker.lang.source import code_node, module_tree, nodes_in
 
-_NUMERIC = frozenset({"abs", "float", "int", "max", "min", "round"})
-_CONVERSIONS = frozenset({"float", "repr", "round", "str", "type"})
-_NEVER_NONE = _NUMERIC | _CONVERSIONS | {"len", "range"}
-
-_NUMERIC_ARITIES = {"abs": 1, "max": 2, "min": 2, "monotonic": 0, "random": 0, "time": 0, "uniform": 2}
 _TOTAL = (ast.Constant, ast.Name, ast.Tuple, ast.List, ast.IfExp, ast.BoolOp, ast.JoinedStr)
 _BRANCHES = (ast.Assert, ast.BoolOp, ast.IfExp, ast.comprehension, ast.pattern)
 
@@ -47,9 +48,6 @@ _CHECK_CLASSES = (
 
 _PLAIN_FIELD = re.compile(r"%[-+ #0-9.]*[srad%ixXoeEfFgG]")
 """A conversion of the `%` operator that takes at most one value, and any of a suitable class."""
-
-_MAY_VARY = (ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.BoolOp)
-"""The expressions whose class may depend on the data."""
 
 
 def add_checks(b: Builder, analysis: Analysis, exceptions: set[str]) -> list[Operation]:
@@ -103,19 +101,16 @@ class _Checks:
     """Writes the checks of one process. `index` is the operation at which expressions are being evaluated."""
 
     def __init__(self, b: Builder, analysis: Analysis, exceptions: set[str]) -> None:
-        self.b, self.analysis, self.exceptions = b, analysis, exceptions
+        self.b, self.analysis = b, analysis
+        self.facts = ExpressionFacts(b, analysis, exceptions)
         self.operations, self.index = analysis.operations, 0
         self.assigned = b.globals.code(support.assigned)
-        self.definitions: defaultdict[str, list[int]] = defaultdict(list)
-        for index in analysis.graph.reachable:
-            for name in writes(self.operations[index]):
-                self.definitions[name].append(index)
         self.added: defaultdict[int, list[Operation]] = defaultdict(list)
         self.flags: dict[str, str] = {}
 
     def insert(self) -> list[Operation]:
-        for self.index in self.analysis.graph.reachable:  # noqa: B020 - only an attribute is assigned
-            operation = self.operations[self.index]
+        for index in self.analysis.graph.reachable:
+            self.index, operation = index, self.operations[index]
             if isinstance(operation, Unused) and operation.use == "constant":
                 self._check_constant(operation.expression)
             elif isinstance(operation, Unused) and operation.use == "deadline":
@@ -124,123 +119,89 @@ class _Checks:
                 self._check_unused(operation)
                 self._record_omission(parse(operation.expression), is_delay=operation.use != "message")
             elif self.analysis.is_dead(self.index) and operation.code not in self.b.variables:
-                self._add_check(self._errors(node := parse(operation.code)))
+                node = parse(operation.code)
+                self._add_check(self._errors(node))
                 self._record_omission(node, is_delay=False)
         return [new for index, op in enumerate(self.operations) for new in (*self.added[index], op)]
 
     def _record_omission(self, node: ast.expr, *, is_delay: bool) -> None:
         operation = self.operations[self.index]
-        if not all(map(self._is_total, ast.walk(node))) or (is_delay and not self._is_number(node)):
+        if not all(map(self._is_total, ast.walk(node))) or (is_delay and not self.facts.is_number(node)):
             self.b.discarded.append(operation.at)
         self._record_doubt(node)
         is_message = isinstance(operation, Unused) or isinstance(node, ast.JoinedStr | ast.Call)
-        may_format = is_message and not is_delay and self._varies(node) and not self._is_number(node)
-        if may_format and not all(map(_formats_safely, self.b.setting.reachable.classes)):
+        if not is_message or is_delay or not self.facts.varies(node) or self.facts.is_number(node):
+            return
+        if not all(map(_formats_safely, self.b.setting.reachable.classes)):
             self.b.doubtful.append(operation.at)
 
     def _record_doubt(self, node: ast.expr) -> None:
         at = self.operations[self.index].at
         for part in (each for each in ast.walk(node) if isinstance(each, ast.expr)):
-            if not self._is_covered(part) and self._may_differ(part):
+            if not self._is_covered(part) and self.facts.may_differ(part):
                 self.b.doubtful.append(at)
-            if _is_power(part) and self._may_differ(part.right) and not _has_counted_exponents(at):
+            if _is_power(part) and self.facts.may_differ(part.right) and not _has_counted_exponents(at):
                 self.b.powers.append(at)
 
     def _is_covered(self, node: ast.expr) -> bool:
         """True if each error of an operation is tested by `_own_errors`, or depends only on the classes of its operands."""
+        facts = self.facts
         match node:
             case ast.BinOp(ast.Constant(str(text)), ast.Mod(), values):
-                is_counted = isinstance(values, ast.Tuple) or self._is_scalar(values)
+                is_counted = isinstance(values, ast.Tuple) or facts.is_scalar(values)
                 return is_counted and "%" not in _PLAIN_FIELD.sub("", text)
-            case ast.BinOp(left, ast.Mod(), right) if self._is_text(left) or not self._is_number(right):
-                return self._is_number(left) and self._is_tested(right)
+            case ast.BinOp(left, ast.Mod(), right) if facts.is_text(left) or not facts.is_number(right):
+                return facts.is_number(left) and self._is_tested(right)
             case ast.BinOp(_, ast.Div() | ast.FloorDiv() | ast.Mod() | ast.LShift() | ast.RShift(), right):
                 return self._is_tested(right)
             case ast.BinOp(left, ast.Pow(), right):
                 is_nonzero = isinstance(left, ast.Constant) and bool(left.value)
-                return is_nonzero or not self._may_be_negative(right) or self._tests_power(left, right)
+                return is_nonzero or not facts.may_be_negative(right) or self._tests_power(left, right)
             case ast.BinOp(_, operator):
                 return isinstance(operator, _CHECK_CLASSES)
             case ast.Compare(left, [ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE()], [right]):
                 # Whether two tuples can be ordered depends on where they first differ.
-                return self._is_scalar(left) or self._is_scalar(right)
+                return facts.is_scalar(left) or facts.is_scalar(right)
             case ast.Subscript(_, ast.Slice(step=step)):
-                return step is None or not self._may_differ(step)
+                return step is None or not facts.may_differ(step)
             case ast.JoinedStr(parts):
                 return all(is_plain_format(getattr(part, "format_spec", None)) for part in parts)
             case ast.Call(ast.Name("min" | "max"), [_, _, *_] as arguments):
-                return any(map(self._is_scalar, arguments))
+                return any(map(facts.is_scalar, arguments))
             case ast.Call(ast.Name("float" | "int"), [argument, *base], keywords):
-                return not (base or keywords) and (self._varies(argument) or self._is_number(argument))
+                return not (base or keywords) and (facts.varies(argument) or facts.is_number(argument))
             case ast.Call(ast.Name(name)):
                 callee = getattr(self.b.globals.namespace.get(name), "__name__", name)
-                return name == self.assigned or callee in (*_NEVER_NONE, *_NUMERIC_ARITIES)
+                return name == self.assigned or callee in (*NEVER_NONE, *NUMERIC_ARITIES)
             case ast.Call(ast.Attribute(ast.Name("self"), "every")):
                 return True
         return isinstance(node, _CHECK_CLASSES)
 
     def _is_tested(self, divisor: ast.expr) -> bool:
-        return self._varies(divisor) or self._is_given(divisor) or not self._may_differ(divisor)
-
-    def _is_scalar(self, node: ast.expr) -> bool:
-        """True for a value that is known to be neither a tuple nor a list."""
-        if self._is_number(node) or self._is_text(node) or ast.unparse(node) == self.b.setting.identity:
-            return True
-        cls = self._class(node)
-        return cls is not None and cls is not object and not issubclass(cls, tuple | list)
+        return self.facts.varies(divisor) or self._is_given(divisor) or not self.facts.may_differ(divisor)
 
     def _is_total(self, node: ast.AST) -> bool:
         """True if an operation is known to raise nothing but the errors that `_own_errors` tests for."""
         match node:
             case ast.Attribute(owner, name):
-                if not name.startswith("__") and not self._is_fixed(owner):
+                if not name.startswith("__") and not self.facts.is_fixed(owner):
                     return self._can_evaluate(node)
-                return self._hint(node) is not None or hasattr(self._class(owner), name)
+                return self.facts.hint_of(node) is not None or hasattr(self.facts.class_of(owner), name)
             case ast.Subscript(owner, key):
-                return not isinstance(key, ast.Slice) and not self._is_absent(owner)
+                return not isinstance(key, ast.Slice) and not self.facts.is_absent(owner)
             case ast.Compare(_, [ast.Eq() | ast.NotEq() | ast.Is() | ast.IsNot()]) | ast.UnaryOp(ast.Not()):
                 return True
             case ast.Call(ast.Name("len"), [items], []):
-                return self._class(items) in (list, set, dict, tuple, frozenset, str)
+                return self.facts.class_of(items) in (list, set, dict, tuple, frozenset, str)
             case ast.Call(ast.Name("repr" | "str" | "type"), [_], []) | ast.Call(ast.Name(self.assigned)):
                 return True
             case ast.FormattedValue(format_spec=None):
                 return True
             case ast.Dict(keys):
                 return all(isinstance(key, ast.Constant) for key in keys)
-            case ast.BinOp() if self._is_text(node):
+            case ast.BinOp() if self.facts.is_text(node):
                 return True
-        return not isinstance(node, ast.expr) or isinstance(node, _TOTAL) or self._is_number(node)
-
-    def _is_text(self, node: ast.expr) -> bool:
-        match node:
-            case ast.BinOp(left, ast.Add(), right):
-                return self._is_text(left) and self._is_text(right)
-            case ast.JoinedStr() | ast.Call(ast.Name("repr" | "str")):
-                return True
-        return self._hint(node) is str
-
-    def _is_number(self, node: ast.expr, seen: frozenset[str] = frozenset()) -> bool:
-        match node:
-            case ast.BinOp(left, ast.Add() | ast.Sub() | ast.Mult() | ast.Pow(), right):
-                parts = [left, right]
-            case ast.BinOp(left, ast.Div() | ast.FloorDiv() | ast.Mod(), ast.Constant(value) as right) if (
-                value
-            ):
-                parts = [left, right]
-            case ast.UnaryOp(ast.USub() | ast.UAdd(), operand):
-                parts = [operand]
-            case ast.Call(ast.Name("len")):
-                parts = []
-            case ast.Call(ast.Name(name), parts, []):
-                callee = getattr(self.b.globals.namespace.get(name), "__name__", name)
-                if _NUMERIC_ARITIES.get(callee) != len(parts):
-                    return False
-            case ast.Name(name) if name in self.definitions:
-                parts, seen = [] if name in seen else self._values(name), seen | {name}
-            case _:
-                return self._class(node) in (int, float)
-        return all(self._is_number(part, seen) for part in parts)
+        return not isinstance(node, ast.expr) or isinstance(node, _TOTAL) or self.facts.is_number(node)
 
     def _check_constant(self, code: str) -> None:
         """The compiler checks the classes in a constant that a step uses, but that step may never run."""
@@ -265,12 +226,14 @@ class _Checks:
 
     def _add_check(self, lines: Iterable[str]) -> None:
         if code := "\n".join(dict.fromkeys(lines)):
-            self.added[self.index].append(check := Check(code=code))
+            check = Check(code=code)
             check.at = self.operations[self.index].at
+            self.added[self.index].append(check)
 
     def _assign_after(self, variable: str, code: str) -> None:
-        self.added[self.index + 1].insert(0, assignment := Assign(variable, Value(code), code=code))
+        assignment = Assign(variable, Value(code), code=code)
         assignment.at = self.operations[self.index].at
+        self.added[self.index + 1].insert(0, assignment)
 
     # -- tests --
 
@@ -302,20 +265,22 @@ class _Checks:
     def _own_errors(self, node: ast.AST) -> Iterator[str]:
         match node:
             case ast.Attribute(owner, name) if not name.startswith("__"):
-                is_property = isinstance(getattr(self._class(owner), name, None), property)
-                if is_property or not self._is_fixed(owner):
+                is_property = isinstance(getattr(self.facts.class_of(owner), name, None), property)
+                if is_property or not self.facts.is_fixed(owner):
                     yield from [ast.unparse(node)] if self._can_evaluate(node) else self._operand(owner)
             case ast.Subscript(owner, ast.Slice()) | ast.UnaryOp(
                 ast.USub() | ast.UAdd() | ast.Invert(), owner
             ):
                 yield from self._operand(owner)
-            case ast.Subscript(owner, key) if not self._is_absent(owner):
+            case ast.Subscript(owner, key) if not self.facts.is_absent(owner):
                 lookup = ast.Subscript(self._without_floats(owner), key)
-                yield from [ast.unparse(lookup)] if self._require(lookup) else []
+                if self._require(lookup):
+                    yield ast.unparse(lookup)
             case ast.BinOp(ast.Constant(str(text)), ast.Mod(), values):
                 fields = text.replace("%%", "").split("%")[1:]
                 for field, value in zip(fields, getattr(values, "elts", [values]), strict=False):
-                    yield from () if field.lstrip("-.0123456789")[:1] in "sra(" else self._operand(value)
+                    if field.lstrip("-.0123456789")[:1] not in "sra(":
+                        yield from self._operand(value)
             case ast.BinOp(left, ast.Mod(), right):
                 division = self._own_errors(ast.BinOp(left, ast.FloorDiv(), right))
                 yield from self._under("if not isinstance({}, str)", left, division)
@@ -330,16 +295,17 @@ class _Checks:
                 yield from self._operand(value)
             case ast.Call(ast.Name(self.assigned), [_, flag, label]):
                 yield f"{self.assigned}(None, {ast.unparse(flag)}, {ast.unparse(label)})"
-            case ast.Call(ast.Name("int"), [text]) if self._can_evaluate(node) and self._varies(text):
+            case ast.Call(ast.Name("int"), [text]) if self._can_evaluate(node) and self.facts.varies(text):
                 yield ast.unparse(node)
-            case ast.Call(ast.Name("float" | "int"), [text]) if self._may_be_text(text):
+            case ast.Call(ast.Name("float" | "int"), [text]) if self.facts.may_be_text(text):
                 self._require(node)  # which fails: only the replay can parse it
                 yield from self._operand(text)
             case ast.Call(ast.Name("min" | "max"), [_]):
-                yield from [ast.unparse(node)] if self._require(node) else []
-            case ast.Call(ast.Name("range"), [_, _, step]) if self._may_differ(step):
+                if self._require(node):
+                    yield ast.unparse(node)
+            case ast.Call(ast.Name("range"), [_, _, step]) if self.facts.may_differ(step):
                 yield from self._under("if {} == 0", step, ["raise ValueError('the step of a range is 0')"])
-            case ast.Call(ast.Name(name), arguments) if name in (*_NUMERIC, "range"):
+            case ast.Call(ast.Name(name), arguments) if name in (*NUMERIC, "range"):
                 yield from (line for argument in arguments for line in self._operand(argument))
 
     def _domain_errors(self, left: ast.expr, operator: ast.operator, right: ast.expr) -> Iterator[str]:
@@ -347,20 +313,20 @@ class _Checks:
         division = ["raise ZeroDivisionError('division by zero')"]
         match operator:
             case ast.Div() | ast.FloorDiv() if (
-                self._varies(right) or self._is_given(right) or getattr(right, "value", None) == 0
+                self.facts.varies(right) or self._is_given(right) or getattr(right, "value", None) == 0
             ):
                 yield from self._under("if {} == 0", right, division)
             case ast.Pow() if self._tests_power(left, right):
                 if not (isinstance(left, ast.Constant) and left.value):
                     yield from self._under("if {} == 0", left, self._under("if {} < 0", right, division))
             case ast.LShift() | ast.RShift() if self._is_given(right) or (
-                self._varies(right) and self._may_be_negative(right)
+                self.facts.varies(right) and self.facts.may_be_negative(right)
             ):
                 yield from self._under("if {} < 0", right, ["raise ValueError('negative shift count')"])
 
     def _tests_power(self, left: ast.expr, right: ast.expr) -> bool:
-        return self._may_shrink(right) or (
-            self._may_be_negative(right) and self._can_evaluate(left) and self._can_evaluate(right)
+        return self.facts.may_shrink(right) or (
+            self.facts.may_be_negative(right) and self._can_evaluate(left) and self._can_evaluate(right)
         )
 
     def _operand(self, node: ast.expr) -> Iterator[str]:
@@ -370,11 +336,11 @@ class _Checks:
     def _operands(self, left: ast.expr, right: ast.expr, *, are_alike: bool) -> Iterator[str]:
         for node, other in ((left, right), (right, left)):
             yield from self._operand(node)
-            cls = self._class(other)
+            cls = self.facts.class_of(other)
             if (
                 are_alike
                 and cls in (int, float, str)
-                and not self._is_fixed(node)
+                and not self.facts.is_fixed(node)
                 and self._can_evaluate(node)
             ):
                 header = f"if {'not ' if cls is str else ''}isinstance({{}}, str)"
@@ -385,7 +351,8 @@ class _Checks:
         error = f"{self.b.globals.code(support.require_positive)}(False)"
         match node:
             case ast.Constant(value):
-                yield from [error] if isinstance(value, int | float) and value <= 0 else []
+                if isinstance(value, int | float) and value <= 0:
+                    yield error
             case ast.IfExp(test, body, other):
                 yield from self._under("if {}", test, self._positive(body))
                 yield from self._under("if not {}", test, self._positive(other))
@@ -397,9 +364,9 @@ class _Checks:
                 yield from self._positive(ast.Subscript(table, key))
             case ast.Attribute(ast.Name("self"), name) if not self._can_evaluate(node):
                 self.b.delays.append((name, self.operations[self.index].at))
-            case _ if self._can_evaluate(node) or (self._varies(node) and self._may_shrink(node)):
+            case _ if self._can_evaluate(node) or (self.facts.varies(node) and self.facts.may_shrink(node)):
                 yield from self._under("if {0} is not None and {0} <= 0", node, [error])
-            case _ if self._may_shrink(node):
+            case _ if self.facts.may_shrink(node):
                 self.b.doubtful.append(self.operations[self.index].at)
 
     def _under(self, header: str, node: ast.expr, lines: Iterable[str]) -> Iterator[str]:
@@ -412,17 +379,17 @@ class _Checks:
         match node:
             case ast.Constant(value):
                 return str(value is None)
-            case _ if self._is_fixed(node):
+            case _ if self.facts.is_fixed(node):
                 return "False"
             case _ if self._can_evaluate(node):
                 return f"(({ast.unparse(node)}) is None)"
             case ast.Name(name) | ast.Call(ast.Name(self.assigned), [ast.Name(name), *_]) if (
-                name in self.definitions
+                name in self.facts.definitions
             ):
                 return self._flag(name)
             case ast.IfExp(test, body, other) if self._can_evaluate(test):
                 return f"({self._is_none(body)} if ({ast.unparse(test)}) else {self._is_none(other)})"
-            case ast.BoolOp(ast.Or(), [*_, last]) if self._is_fixed(last):
+            case ast.BoolOp(ast.Or(), [*_, last]) if self.facts.is_fixed(last):
                 return "False"
             case ast.Subscript(owner, key):
                 node = ast.Subscript(self._without_floats(owner), key)
@@ -431,8 +398,9 @@ class _Checks:
     def _flag(self, name: str) -> str:
         if name not in self.flags:
             self.flags[name], current = self.b.variable(f"{name}_is_none"), self.index
-            for self.index in self.definitions[name]:  # noqa: B020 - only an attribute is assigned
-                is_dead, code = self.analysis.is_dead(self.index), self.operations[self.index].code
+            for index in self.facts.definitions[name]:
+                self.index = index
+                is_dead, code = self.analysis.is_dead(index), self.operations[index].code
                 self._assign_after(
                     self.flags[name], self._is_none(parse(code)) if is_dead else f"({name} is None)"
                 )
@@ -442,7 +410,7 @@ class _Checks:
     def _without_floats(self, node: ast.expr) -> ast.expr:
         """Replace a global table of delays by one with the same keys, whose values are None, 0 or 1."""
         table = self.b.globals.namespace.get(getattr(node, "id", ""))
-        if not isinstance(table, list | tuple | dict) or not _has_float(table):
+        if not isinstance(table, list | tuple | dict) or not has_float(table):
             return node
         marks = tuple(
             None if item is None else int(not isinstance(item, int | float) or item > 0)
@@ -452,129 +420,11 @@ class _Checks:
             self.b.globals.code(dict(zip(table, marks, strict=True)) if isinstance(table, dict) else marks)
         )
 
-    # -- what is known about an expression --
-
-    def _values(self, name: str) -> list[ast.expr]:
-        """Return the expressions that are assigned to a variable."""
-        statements = [ast.parse(self.operations[index].code).body[0] for index in self.definitions[name]]
-        values = []
-        for index, statement in zip(self.definitions[name], statements, strict=True):
-            match self.operations[index], statement:
-                case (Assign(), ast.Expr(value)) | (_, ast.Assign([ast.Name()], value)):
-                    values.append(value)
-                case _, ast.AugAssign(target, operator, value):
-                    values.append(ast.BinOp(target, operator, value))
-                case _, ast.Expr(ast.Call(ast.Name("range"), [_] | [ast.Constant(), _])):
-                    values.append(ast.Constant(1))
-                case _, ast.Expr(ast.Call(ast.Name("range"))):  # it may be negative
-                    values.append(ast.UnaryOp(ast.USub(), ast.Constant(1)))
-                case _:
-                    values.append(ast.Call(ast.Name("next"), [], []))
-        return values
-
-    def _inputs(self, node: ast.expr) -> Iterator[ast.AST]:
-        """Yield the nodes of an expression, and of all that are assigned to the variables that it depends on."""
-        pending, seen = [node], set()
-        while pending:
-            for part in ast.walk(pending.pop()):
-                yield part
-                if isinstance(part, ast.Name) and part.id in self.definitions and part.id not in seen:
-                    seen.add(part.id)
-                    pending += self._values(part.id)
-
-    def _is_absent(self, node: ast.AST) -> bool:
-        """True for a value that the steps do not have, such as an attribute of a stored exception."""
-        if isinstance(node, ast.Attribute) and self.exceptions & names_in(ast.unparse(node)):
-            return any(node.attr in self.b.details[cls] for cls in self.b.lossy_exceptions())
-        return isinstance(node, ast.Constant) and node.value is ...
-
-    def _varies(self, node: ast.expr) -> bool:
-        names = names_in(ast.unparse(node))
-        return any(name in ("s", UNKNOWN) or name not in self.b.globals for name in names)
-
-    def _may_differ(self, node: ast.expr) -> bool:
-        """True if a value depends on the data, or on a constant that a proof for any size may leave free."""
-        constants = (
-            x for x in ast.walk(node) if isinstance(x, ast.Attribute) and ast.unparse(x.value) == "self"
-        )
-        return self._varies(node) or any(self._class(each) not in (float, str) for each in constants)
-
-    def _may_be_negative(self, node: ast.expr) -> bool:
-        def is_suspect(part: ast.AST) -> bool:
-            name = getattr(part, "id", "")
-            value = self.b.globals.namespace.get(name)
-            return (
-                name == "self"
-                or isinstance(part, ast.Invert)
-                or (isinstance(value, int | float) and value < 0)
-            )
-
-        return self._may_shrink(node) or any(map(is_suspect, self._inputs(node)))
+    # -- what a step can evaluate --
 
     def _is_given(self, node: ast.expr) -> bool:
         """True for an expression of named constants that a step can test. A small instance may never get to use it."""
-        return not isinstance(node, ast.Constant) and not self._varies(node) and self._can_evaluate(node)
-
-    def _may_be_text(self, node: ast.expr) -> bool:
-        is_number = isinstance(node, ast.BinOp) and not isinstance(node.op, ast.Add | ast.Mod)
-        return self._varies(node) and not is_number and self._class(node) not in (bool, int, float)
-
-    def _may_shrink(self, node: ast.expr) -> bool:
-        return any(
-            isinstance(part, ast.Sub | ast.USub) or getattr(part, "id", "") in ("s", UNKNOWN)
-            for part in self._inputs(node)
-        )
-
-    def _hint(self, node: ast.expr, seen: frozenset[str] = frozenset()) -> Any:
-        match node:
-            case ast.Constant(value):
-                return type(value)
-            case ast.Name("s" | "self" as name):
-                return self.b.setting.state if name == "s" else self.b.setting.model
-            case ast.Name(name) if name in self.definitions and name not in seen:
-                declared = (
-                    getattr(self.operations[i], "value", Value("")).hint for i in self.definitions[name]
-                )
-                pairs = zip(declared, self._values(name), strict=True)
-                first, *others = (hint or self._hint(value, seen | {name}) for hint, value in pairs)
-                return first if all(hint == first for hint in others) else None
-            case ast.Call(ast.Name(name)) if isinstance(cls := self.b.globals.namespace.get(name), type):
-                return cls
-            case ast.Attribute(owner, name) if class_of(hint := self._hint(owner, seen)):
-                with suppress(SpecError):
-                    return field_hints_of(hint).get(name)
-        return None
-
-    def _class(self, node: ast.expr) -> type[Any] | None:
-        hint = self._hint(node)
-        return str if get_origin(hint) is Literal and None not in get_args(hint) else class_of(hint)
-
-    def _is_fixed(self, node: ast.expr, seen: set[str] | None = None) -> bool:
-        """True if the class of a value does not depend on the data, and it is not None."""
-        seen, names = set() if seen is None else seen, self.b.globals
-        match node:
-            case ast.Constant(value):
-                return value is not None
-            case ast.Name(name) if name in self.definitions:
-                if name in seen or self._class(node) not in (None, type(None)):
-                    return True
-                seen.add(name)
-                return all(self._is_fixed(value, seen) for value in self._values(name))
-            case ast.Name(name):
-                return name != UNKNOWN and (name in names or name == self.b.setting.identity)
-            case ast.IfExp(_, body, other):
-                return self._is_fixed(body, seen) and self._is_fixed(other, seen)
-            case ast.Call(ast.Name(name)) if name in (*_NEVER_NONE, *names.impure, "sum"):
-                return True
-            case ast.Call(ast.Attribute(ast.Name("self"), "every")):
-                return True
-            case ast.Attribute(owner) | ast.Subscript(owner) if self._is_absent(node) or self._is_absent(
-                owner
-            ):
-                return True
-            case ast.Attribute(_, name) if name.startswith("__"):
-                return True
-        return not isinstance(node, _MAY_VARY) or self._class(node) not in (None, object)
+        return not isinstance(node, ast.Constant) and not self.facts.varies(node) and self._can_evaluate(node)
 
     def _require(self, node: ast.expr) -> bool:
         """Like `_can_evaluate`, and if not, record that the current operation stays unchecked."""
@@ -584,32 +434,19 @@ class _Checks:
 
     def _can_evaluate(self, node: ast.expr) -> bool:
         """True if evaluating an expression keeps the model pure, finite and free of floats."""
-        return not any(map(self._is_foreign, self._inputs(node))) and self._is_finite(node, self.index, ())
+        has_foreign_part = any(map(self.facts.is_foreign, self.facts.list_inputs(node)))
+        return not has_foreign_part and self._is_finite(node, self.index, ())
 
     def _is_finite(self, node: ast.expr, index: int, path: tuple[int, ...]) -> bool:
         """False if an expression needs a variable that nothing else reads and that is computed from itself."""
-        for name in (names_in(ast.unparse(node)) & self.definitions.keys()) - self.analysis.live_after(index):
+        variables = names_in(ast.unparse(node)) & self.facts.definitions.keys()
+        for name in variables - self.analysis.live_after(index):
             for source in filter(self.analysis.is_dead, self.analysis.sources(name, index)[0]):
                 if source in path or not self._is_finite(
                     parse(self.operations[source].code), source, (*path, source)
                 ):
                     return False
         return True
-
-    def _is_foreign(self, node: ast.AST) -> bool:
-        match node:
-            case ast.Name(name):
-                names = self.b.globals
-                return name in (UNKNOWN, "float", "type", *names.impure) or _has_float(
-                    names.namespace.get(name)
-                )
-            case ast.Attribute(_, name) if not self._is_absent(node):
-                classes = (self.b.setting.model, *self.b.setting.reachable.classes)
-                members = [inspect.getattr_static(cls, name, None) for cls in classes]
-                return any(
-                    _has_float(member) for member in members if not inspect.iscoroutinefunction(member)
-                )
-        return _is_float(node) or self._is_absent(node)
 
 
 def _formats_safely(cls: type[Any]) -> bool:
@@ -632,14 +469,3 @@ def is_plain_format(layout: ast.expr | None) -> bool:
     """True for the format specification of an f-string that accepts either every value of a class, or none."""
     parts = layout.values if isinstance(layout, ast.JoinedStr) else []
     return all(isinstance(part, ast.Constant) and not str(part.value).endswith("c") for part in parts)
-
-
-def _is_float(node: ast.AST) -> bool:
-    return isinstance(node, ast.Div) or (isinstance(node, ast.Constant) and type(node.value) is float)
-
-
-def _has_float(value: object) -> bool:
-    """True for a value, a class or a function that may give a float."""
-    reachable = Reachable([value])
-    is_math = getattr(value, "__module__", "") == "math"
-    return is_math or reachable.holds_float or any(map(_is_float, reachable.nodes()))
