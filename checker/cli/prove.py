@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import atexit
-import gc
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 import click
 
 from checker.cli import options
+from checker.cli.streams import skip_collection_at_exit
 
 if TYPE_CHECKING:
     from checker.lang.model import Model
@@ -120,6 +119,8 @@ def command(
     SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].  A reference implementation is proved with the
     lemmas of its second file, unless you pass --save-lemmas.
     """
+    from attrs import evolve
+
     from checker.cli.output import Destination, prepare_folder
     from checker.cli.watch import watching_proof
     from checker.library.constants import instantiate
@@ -159,7 +160,9 @@ def command(
             progress=watch.sink,
             stopped=watch.stopped,
         )
-    atexit.register(gc.freeze)  # collecting the formulas at exit would take seconds
+    skip_collection_at_exit()
+    if result.proof is not None:
+        result = evolve(result, proof=evolve(result.proof, lemma_file=save_lemmas))
     code = destination.write(result)
     if save_lemmas is not None:
         click.echo(_save_lemmas(model, result, Path(save_lemmas)), err=True)

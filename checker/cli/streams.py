@@ -7,6 +7,7 @@ traceback. This module imports nothing heavy.
 
 from __future__ import annotations
 
+import atexit
 import faulthandler
 import gc
 import os
@@ -163,6 +164,12 @@ def tuning_collector() -> Iterator[None]:
     yield
     gc.freeze()
     gc.set_threshold(GC_THRESHOLD)
+
+
+def skip_collection_at_exit() -> None:
+    """Leave the garbage of a command to the OS. Collecting millions of formulas or states would take seconds."""
+    if process:
+        atexit.register(gc.freeze)
 
 
 def loaded() -> None:

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import atexit
-import gc
 import json
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command
+from checker.cli.streams import Command, skip_collection_at_exit
 
 if TYPE_CHECKING:
     from checker.cli.report_files import ReportFiles
@@ -229,7 +227,7 @@ def _run(
     from checker.report.implementation import ImplementationReport
     from checker.tools.test.api import run_test
 
-    atexit.register(gc.freeze)  # collecting the table at exit would take seconds
+    skip_collection_at_exit()
     with ExitStack() as stack:
         with watching() as watch:
             meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)

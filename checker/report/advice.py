@@ -128,7 +128,8 @@ def _fairness(result: Result, proof: Proof) -> str | None:
 
 
 def _unsaved_lemmas(result: Result, proof: Proof) -> str | None:
-    if not (count := sum(bool(lemma.source) for lemma in proof.found)):
+    count = len([lemma for lemma in proof.found if lemma.source])
+    if not count or proof.lemma_file is not None:
         return None
     return f"keep the {counted(count, 'lemma')} found, to skip the search: `--save-lemmas FILE`, or copy from `--verbose`."
 

@@ -134,6 +134,8 @@ class Proof:
     any_bound: tuple[str, ...] = ()
     provided: tuple[str, ...] = ()
     recheck: Recheck | None = None
+    lemma_file: str | None = None
+    """The file to which the command writes the lemmas in `found`, if it was given one."""
 
     @property
     def conjuncts(self) -> tuple[str, ...]:

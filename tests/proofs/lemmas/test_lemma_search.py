@@ -47,6 +47,16 @@ def test_saved_lemmas_prove_any_size_without_a_search(tmp_path, name, atom):
     assert not check(model, lemmas=True, deadlock=False, engine="python", max_states=100).violated
 
 
+def test_saving_is_suggested_only_if_it_was_not_requested(tmp_path):
+    spec = shutil.copy(protocols.__file__, tmp_path / "suggested.py")
+    arguments = [f"{spec}:Token", "--no-deadlock"]
+    plain = CliRunner().invoke(command, arguments)
+    saving = CliRunner().invoke(command, [*arguments, "--save-lemmas", str(tmp_path / "saved.py")])
+    assert "`--save-lemmas FILE`" in " ".join(plain.output.split())
+    assert "saved in" in saving.output
+    assert "--save-lemmas" not in saving.output
+
+
 @pytest.mark.parametrize("target", ["mine.py", "other.py", "lemmas.txt", "missing/lemmas.py"])
 def test_saving_overwrites_nothing_else(tmp_path, target):
     spec = shutil.copy(protocols.__file__, tmp_path / "mine.py")
