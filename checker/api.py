@@ -12,14 +12,9 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
-from attrs import evolve
-
-from checker.checking.caveats import flag_unexpected_pass, lint_warnings, proof_warnings, with_packages
-from checker.checking.lowered_only import require_lowered
-from checker.checking.python_search import search_by_python
+from checker.checking.caveats import with_packages
 from checker.checking.random_behaviours import RandomBehaviours
-from checker.checking.selection import only_safety, select, skip_consistency_models
-from checker.checking.task import Task
+from checker.checking.selection import skip_consistency_models
 from checker.checking.task import checks_of as checks_of  # re-exported for backward compatibility
 from checker.checking.whole_check import check_with_recheck
 from checker.engine.reference.watchdog import with_watchdog
@@ -34,29 +29,19 @@ from checker.engine.search.options import (
     require_number,
 )
 from checker.engine.search.storage import DiskOptions, RayOptions
-from checker.engine.symmetry.named_members import order_dependent_choices
 from checker.frontend.declared import Declaration
 from checker.frontend.processes import is_lowering_obstacle
 from checker.frontend.reader import has_processes
-from checker.lang.cluster import Cluster
 from checker.lang.errors import Problem, SpecError
 from checker.lang.former_names import declared_names
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
-from checker.result.diagnostics import Diagnostic
-from checker.result.places import locate
 from checker.result.result import Result
 from checker.result.stable_names import with_current_names, with_former_names
 
 if TYPE_CHECKING:
     from checker.proofs.attempt import Method
     from checker.result.proof import ProofSink
-
-SATURATED_STATES = 200
-"""Maximum number of states in the search that precedes a proof for any size."""
-
-WIDENING_STATES = 5_000
-"""State limit of the search that widens guessed types before a proof."""
 
 
 @with_former_names
@@ -240,73 +225,29 @@ def prove(
     Raises SpecError for an error in the spec or for Python outside the compilable subset, and CallError for
     invalid arguments.
     """
-    from checker.engine.temporal.refinement.step_property import prepare_refinements
-    from checker.proofs.any_size import proof_for_any_size
-    from checker.proofs.api import ProofRequest, proof_of
-    from checker.proofs.assumptions import withdraw_if_sampled
-    from checker.proofs.attempt import Plan
-    from checker.proofs.beyond_induction import search_beyond_proof
-    from checker.proofs.clusters.prover import prove_cluster
-    from checker.proofs.evidence import warn_of_gaps_in_recheck
-    from checker.proofs.lemmas.await_names import require_known_awaits
+    from checker.proofs.attempt import Method, Plan
+    from checker.proofs.pipeline import ProofOptions, run_proof
     from checker.proofs.session import Session, memory_of
 
-    _validate_proof_arguments(method, depth, seed, timeout_s, query_timeout_s)
+    require_choice("method", method, get_args(Method))
+    require_integer("depth", depth, 1)
+    require_integer("seed", seed)
+    require_number("timeout_s", timeout_s, 0)
+    require_number("query_timeout_s", query_timeout_s, 0)
     began = time.monotonic()  # widening a guessed type counts towards the timeout
     name = name or identify(type(model))
     model, skipped = skip_consistency_models(model, properties)
+    plan = Plan(method, depth, find_lemmas)
+    options = ProofOptions(
+        name, properties, plan, memory_gib, emit, deadlock=deadlock, any_size=any_size, recheck=recheck
+    )
 
     @restart_if_outgrown
     def attempt() -> Result:
         session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped, began)
-        declaration = require_lowered(model, "A proof")
-        lints = lint_warnings(declaration)
-        _reject_order_dependence(declaration)
-        if not (any_size and isinstance(model, Cluster)):
-            _widen_for_proof(
-                declaration,
-                Budget(WIDENING_STATES, timeout_s=session.seconds_left()),
-                stopped,
-                any_size=any_size,
-            )
-        network_lemmas = tuple(name for name in declaration.network_lemmas if name in (properties or ()))
-        others = None if properties is None else [name for name in properties if name not in network_lemmas]
-        selection = only_safety(
-            select(declaration, others, deadlock),
-            properties,
-            "a proof covers only safety; use `quorate check`",
-        )
-        refined = prepare_refinements(declaration, selection.refinements)
-        require_known_awaits(declaration)
-        request = ProofRequest(
-            declaration=refined.declaration,
-            selected=(*selection.properties, *refined.added),
-            deadlock=selection.deadlock,
-            all_lemmas=properties is None,
-            spec=name or identify(type(model)),
-            plan=Plan(method, depth, find_lemmas),
-            search=CheckOptions(
-                budget=Budget(memory_gib=memory_gib), keep_going=True, name=name, stopped=stopped
-            ),
-            emit=emit,
-            recheck=recheck,
-            refined=refined,
-            network_lemmas=network_lemmas,
-        )
-        if isinstance(model, Cluster):
-            result = prove_cluster(request, session, any_size=any_size)
-        else:
-            result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
-        lints = (*lints, *proof_warnings(declaration, result))
-        result = search_beyond_proof(
-            request, session, _add_caveats(result, selection.notes, (*lints, *skipped))
-        )
-        result = withdraw_if_sampled(declaration, result, any_size=any_size)
-        if recheck:
-            result = _add_caveats(result, (), tuple(warn_of_gaps_in_recheck(result)))
-        return _remember(model, flag_unexpected_pass(result, declaration))
+        return run_proof(model, options, session, skipped)
 
-    return attempt()
+    return _remember(model, attempt())
 
 
 # Quorate's own code matches results with declarations, so it calls these.
@@ -319,58 +260,6 @@ def _current_names(model: Model[Any] | Declaration, names: Sequence[str] | None)
     if names is None:
         return None
     return declared_names(type(model.model if isinstance(model, Declaration) else model), names)
-
-
-def _validate_proof_arguments(
-    method: str, depth: int | None, seed: int, timeout_s: float | None, query_timeout_s: float | None
-) -> None:
-    """Raise CallError if an argument of `prove` has the wrong type or is out of range."""
-    from checker.proofs.attempt import Method
-
-    require_choice("method", method, get_args(Method))
-    require_integer("depth", depth, 1)
-    require_integer("seed", seed)
-    require_number("timeout_s", timeout_s, 0)
-    require_number("query_timeout_s", query_timeout_s, 0)
-
-
-def _widen_for_proof(
-    declaration: Declaration, budget: Budget, stopped: Callable[[], bool] | None, *, any_size: bool
-) -> None:
-    """Raise Outgrown until the guessed types hold every reachable value, or have reached their caps.
-
-    A solver cannot notice that a guess is too narrow, so a search has to.
-    """
-    if declaration.adapter is None or not declaration.adapter.guesses:
-        return
-    if any_size:  # only strings and classes are left to find, and a proof fails if it lacks one
-        declaration.adapter.saturate()
-        budget = evolve(budget, max_states=SATURATED_STATES)
-    options = CheckOptions(budget=budget, engine="python", symmetry=not any_size, stopped=stopped)
-    task = Task(declaration, (), options, options.start_meter(), deadlock=False)
-    try:
-        is_complete = search_by_python(task).exploration.complete
-    except SpecError:  # the proof reports it
-        is_complete = False
-    if any_size or not is_complete:
-        declaration.adapter.saturate()
-
-
-def _reject_order_dependence(declaration: Declaration) -> None:
-    """Raise SpecError if the spec depends on the iteration order of a set."""
-    for choice in order_dependent_choices(declaration):
-        raise SpecError(
-            "subset/order",
-            choice,
-            why="A set has no order in the language, so a proof cannot tell which element is chosen.",
-            instead="Make the choice a parameter of the action.",
-        )
-
-
-def _add_caveats(result: Result, notes: Sequence[Diagnostic], lints: Sequence[Diagnostic]) -> Result:
-    """Add notes and lint warnings to a result. Warnings are listed among the notes too."""
-    lints = locate(lints, result.places)
-    return evolve(result, notes=(*result.notes, *notes, *lints), warnings=(*result.warnings, *lints))
 
 
 recent: list[Result] = []
