@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import closing, suppress
+from contextlib import closing
 from functools import cached_property
 from itertools import combinations_with_replacement, count, product
 from random import Random
@@ -24,9 +24,9 @@ from checker.lang.wrappers import as_written
 from checker.proofs.derivation.counterexamples import CounterexampleFinder
 from checker.proofs.derivation.facts import analyse, relate_pair, relate_to_nodes
 from checker.proofs.derivation.samples import Sample, list_rows, take_samples
-from checker.proofs.derivation.subjects import Vocabulary, rename
+from checker.proofs.derivation.subjects import Subject, Term, Vocabulary, rename
 from checker.proofs.derivation.tables import Candidates, Clause
-from checker.proofs.derivation.witnesses import Alternatives, find_witnesses
+from checker.proofs.derivation.witnesses import Alternatives, WitnessFinder
 from checker.proofs.first_order.claims import BOUNDS, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import WHOLE
@@ -35,6 +35,7 @@ from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.first_order.relevance import Rank, alternation_depth
 from checker.proofs.first_order.triggers import has_blind_trigger
 from checker.proofs.lemmas.formatting import format_method
+from checker.proofs.lemmas.naming import list_numbered
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED, FoundLemma, InductionFailure
 
@@ -76,6 +77,7 @@ class NodeAdviser:
         self.failures: dict[str, InductionFailure] = {}
         self._lemmas: dict[str, _Lemma] = {}
         self._texts: set[str] = set()
+        """The text of each clause that was tried, including those that have no encoding."""
         self._rejected: set[Clause] = set()
         self._has_lists = any(
             isinstance(part, SeqType) and part.text != "nodes" for part in all_parts(declaration.state)
@@ -142,30 +144,33 @@ class NodeAdviser:
         records = [*vocabulary.list_packets(vocabulary.network), *vocabulary.list_records()]
         owners = [*vocabulary.list_nodes(), *records]
         members = [x for owner in owners if owner.collection is None for x in vocabulary.list_members(owner)]
-        witnesses = [
-            x for x in records if x.variables == "k" or (x.is_packet and vocabulary.network == "sent")
-        ]
+        witnesses = [x for x in records if x.is_history_set or (x.is_packet and vocabulary.network == "sent")]
+        smallest = len(self._samples[0].states[0].nodes)
         for subject in (*owners, *members):
             session.begin(f"deriving lemmas about {subject.name}")
             session.poll()
             own = analyse(vocabulary, subject, states)
             yield own.facts
-            yield from relate_to_nodes(own, states) if own.table.rows else ()
-            yield from find_witnesses(own, witnesses, len(self._samples[0].states[0].nodes))
+            if own.table.rows:
+                yield from relate_to_nodes(own, states)
+            yield from WitnessFinder(own, witnesses, smallest).find()
         session.begin("deriving lemmas about pairs")
         for first, second in combinations_with_replacement([*records, *members], 2):
             if first is second or (first.is_packet and second.is_packet):
                 session.poll()
                 yield relate_pair(vocabulary, first, second, states)
         for member, packet in product(members, witnesses):
-            if packet.is_packet and member.variables[0] == "n" and not all(x.is_node for x in member.terms):
+            if packet.is_packet and member.root == "node" and not all(x.is_node for x in member.terms):
                 yield relate_pair(vocabulary, member, packet, states)
-        for repeated in vocabulary.list_packets("repeated") if vocabulary.network == "pending" else ():
-            yield analyse(vocabulary, evolve(repeated, name=f"repeated_{repeated.name}"), states).facts
+        if vocabulary.network == "pending":
+            for repeated in vocabulary.list_packets("repeated"):
+                yield analyse(vocabulary, evolve(repeated, name=f"repeated_{repeated.name}"), states).facts
 
     def _add(self, group: Candidates | Alternatives, *, is_replacement: bool = False) -> Iterator[str]:
         """Compile the lemmas of a group that the prover does not have yet, and yield their names."""
-        for clause in (each for each in group.choose(self._rejected) if each.text not in self._texts):
+        for clause in group.choose(self._rejected):
+            if clause.text in self._texts:
+                continue
             self._texts.add(clause.text)
             name = self._choose_name(clause.name)
             if (function := self._compile(name, "lemma", "w", clause.text)) is not None:
@@ -195,28 +200,30 @@ class NodeAdviser:
 
     def _list_decreasing(self) -> Iterator[tuple[Any, str]]:
         """Yield the integers of a node that a step may lower, as far as the handlers' code shows without any lemma."""
-        vocabulary, claims = self._vocabulary, self._claims
+        vocabulary = self._vocabulary
         for role, node in zip(vocabulary.roles, vocabulary.list_nodes(), strict=True):
-            for term in (each for each in node.terms if vocabulary.is_ordered(each) and not each.needs):
-                later = rename(term.text, {"s": "after.nodes[n]"})
-                name = self._choose_name(f"{node.name}_{term.name}_grows")
-                is_compiled = self._compile(
-                    name, "step", "w, after", f"all({term.text} <= {later} {node.loop})"
-                )
-                queries = (
-                    [Condition(x, {})] for action in claims.actions for x in claims.preserved(name, action)
-                )
-                with (
-                    suppress(Unsupported),
-                    closing(prove_each(self._session, claims.model.signature, queries, WHOLE)) as answers,
-                ):
-                    if is_compiled and not any(isinstance(answer, str) for answer in answers):
-                        continue
-                yield role.cls, term.text
+            for term in node.terms:
+                if vocabulary.is_ordered(term) and not term.needs and not self._never_decreases(node, term):
+                    yield role.cls, term.text
+
+    def _never_decreases(self, node: Subject, term: Term) -> bool:
+        claims, later = self._claims, rename(term.text, {"s": "after.nodes[n]"})
+        name = self._choose_name(f"{node.name}_{term.name}_grows")
+        if self._compile(name, "step", "w, after", f"all({term.text} <= {later} {node.loop})") is None:
+            return False
+        queries = ([Condition(x, {})] for action in claims.actions for x in claims.preserved(name, action))
+        try:
+            with closing(prove_each(self._session, claims.model.signature, queries, WHOLE)) as answers:
+                return not any(isinstance(answer, str) for answer in answers)
+        except Unsupported:
+            return False
 
     def _choose_name(self, words: str) -> str:
         stem = normalize("NFKC", re.sub(r"[\W_]+", "_", words).strip("_"))  # as Python does
         claims, cls = self._claims, self._vocabulary.scope.cls
         taken = claims.predicates, claims.refinements, (WELL_DEFINED, DEADLOCK, BOUNDS)
-        names = (stem if number == 1 else f"{stem}_{number}" for number in count(1))
-        return next(x for x in names if not hasattr(cls, x) and all(x not in each for each in taken))
+        return next(
+            name
+            for name in list_numbered(stem)
+            if not hasattr(cls, name) and all(name not in names for names in taken)
+        )

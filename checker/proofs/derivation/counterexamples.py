@@ -8,12 +8,14 @@ that this run has not broken. CPython evaluates all of it, so what is reported i
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache, partial
 from itertools import cycle
 from random import Random
 from typing import Any
+
+from attrs import frozen
 
 from checker.checking.verdicts import trace_of
 from checker.engine.network.fields import find_reads
@@ -37,10 +39,16 @@ MAX_STEPS = 30_000
 SINGLE_CHANGES = 400
 """The first trials change only one part, which gives the clearest explanation."""
 
-Change = tuple[str, Callable[[], Any]]
-"""A description of what is changed, and a function that returns the state after that."""
-
 _order = lru_cache(10_000)(order)
+
+
+@frozen
+class _Change:
+    """A way to change a state. `part` names the field, timer or class of message that it affects."""
+
+    part: str
+    description: str
+    apply: Callable[[], Any]
 
 
 class _Broken(Exception):
@@ -58,10 +66,11 @@ class _Obligation:
         hypotheses: Collection[str],
         lemmas: Mapping[str, Callable[..., Any]],
     ) -> None:
-        self.instance, self.name, declaration = instance, name, instance.declaration
+        self.instance, self.name = instance, name
+        declaration = instance.declaration
         declared = {prop.name: prop for prop in (*declaration.properties, *declaration.lemmas)}
         self.property = declared.get(name)
-        self._read = find_reads(declaration, as_written(self.property.function)) if self.property else {}
+        self.reads = find_reads(declaration, as_written(self.property.function)) if self.property else {}
         functions = {
             **lemmas,
             **{x.name: as_written(x.function) for x in declared.values() if x.kind != "step"},
@@ -76,10 +85,6 @@ class _Obligation:
             return bool(function(self.instance.model, *states))
         except Exception:
             return False
-
-    def reads(self, description: str) -> bool:
-        """True if the conjunct reads the field that a description names."""
-        return description.split("`")[1] in self._read
 
     def holds_in(self, state: Any) -> bool:
         """False if the conjunct is an invariant, and a state violates it."""
@@ -117,19 +122,18 @@ class _Obligation:
 
     def watch(self, before: Any, step: Taken) -> None:
         """Raise _Broken for a step that breaks the conjunct."""
-        self.path += [before] if not self.path or self.path[-1] is not before else []
+        if not self.path or self.path[-1] is not before:
+            self.path.append(before)
         if self.is_broken_by(before, step):
             raise _Broken(before, step)
 
     def repeat(self, before: Any, step: Taken) -> Taken | None:
         """Return a step as it is taken from another state, if that is a counterexample too."""
-        packets = step.arguments if step.action == DELIVER else ()
         try:
-            is_enabled = (
-                all(x in before.in_flight for x in packets)
-                if packets
-                else self.instance.allows(step.action, before, step.arguments)
-            )
+            if step.action == DELIVER:
+                is_enabled = all(packet in before.in_flight for packet in step.arguments)
+            else:
+                is_enabled = self.instance.allows(step.action, before, step.arguments)
             again = self.instance.apply(step.action, before, step.arguments) if is_enabled else None
         except Exception:
             again = step._replace(world=None)
@@ -169,15 +173,10 @@ class CounterexampleFinder:
         for trial, (sample, obligation) in enumerate(cycle(zip(samples, obligations, strict=True))):
             if trial + sum(each.instance.steps for each in samples) > end or self._session.out_of_budget():
                 break
-
-            state, changed = random.choice(sample.states), list[str]()
+            state = random.choice(sample.states)
+            count = random.choice((1, 1, 2, 3)) if trial > SINGLE_CHANGES else 1
+            state, changed = _perturb(state, count, sample, obligation.reads, random)
             call: Callable[..., Any] = sample.instance.declaration.guard.call
-            for _ in range(random.choice((1, 1, 2, 3)) if trial > SINGLE_CHANGES else 1):
-                if changes := _list_changes(state, random.choice(sample.states), random):
-                    what, change = random.choices(
-                        changes, [3 if obligation.reads(x) else 1 for x, _ in changes]
-                    )[0]
-                    state, changed = change(), [*changed, what]
             obligation.path = []
             try:
                 if changed and call(obligation.holds_in, state):
@@ -185,36 +184,48 @@ class CounterexampleFinder:
             except _Broken as broken:
                 if call(obligation.is_beyond_lemmas):
                     before, step = call(_shrink, obligation, broken.before, broken.step, sample.states[0])
-                    return _report(
-                        obligation,
-                        before,
-                        step,
-                        _explain(changed, is_admitted=call(obligation.admits, state)),
-                    )
+                    explanation = _explain(changed, is_admitted=call(obligation.admits, state))
+                    return _report(obligation, before, step, explanation)
         return None
 
 
-def _list_changes(state: Any, other: Any, random: Random) -> list[Change]:
+def _perturb(
+    state: Any, count: int, sample: Sample, preferred: Container[str], random: Random
+) -> tuple[Any, list[str]]:
+    """Return a state with up to `count` parts from other states of a sample, and a description of each."""
+    descriptions = []
+    for _ in range(count):
+        if changes := _list_changes(state, random.choice(sample.states), random):
+            (change,) = random.choices(changes, [3 if each.part in preferred else 1 for each in changes])
+            state = change.apply()
+            descriptions.append(change.description)
+    return state, descriptions
+
+
+def _list_changes(state: Any, other: Any, random: Random) -> list[_Change]:
     """Return ways to take a field or a timer of one node from another state, or a member of a set."""
     name, source = random.choice(list(state.nodes)), random.choice(list(other.nodes))
-    node, donor, changes = state.nodes[name], other.nodes[source], list[Change]()
+    node, donor, changes = state.nodes[name], other.nodes[source], list[_Change]()
     if type(node) is type(donor):
-        for field in (x for x in _list_fields(node) if getattr(node, x) != getattr(donor, x)):
-            change = partial(_replace_node, state, name, {field: getattr(donor, field)})
-            changes.append((f"the field `{field}` of `{type(node).__name__}`", change))
+        for field, value in _list_differences(node, donor).items():
+            replace_field = partial(_replace_node, state, name, {field: value})
+            changes.append(_Change(field, f"the field `{field}` of `{type(node).__name__}`", replace_field))
         for timer in sorted(other.timers[source] ^ state.timers[name]):
             timers = state.timers.set(name, state.timers[name] ^ {timer})
-            changes.append((f"when the timer `{timer}` is set", partial(_replace, state, "timers", timers)))
+            toggle = partial(_replace, state, "timers", timers)
+            changes.append(_Change(f"{timer}", f"when the timer `{timer}` is set", toggle))
     for (members, replace), (others, _) in zip(_list_sets(state), _list_sets(other), strict=True):
         candidates = sorted(others - members, key=_order)
         for member in random.sample(candidates, min(len(candidates), 3)):
             cls = type(getattr(member, "message", member)).__name__
-            changes.append((f"when there is a `{cls}`", partial(replace, members | {member})))
+            changes.append(_Change(cls, f"when there is a `{cls}`", partial(replace, members | {member})))
     return changes
 
 
-def _list_fields(node: Any) -> list[str]:
-    return [name for name in field_names(type(node)) if name not in fixed_fields(type(node))]
+def _list_differences(node: Any, other: Any) -> dict[str, Any]:
+    """Return the other node's values of the changeable fields in which two nodes differ."""
+    names = [name for name in field_names(type(node)) if name not in fixed_fields(type(node))]
+    return {name: getattr(other, name) for name in names if getattr(other, name) != getattr(node, name)}
 
 
 def _replace_node(state: Any, name: Any, fields: Mapping[str, Any]) -> Any:
@@ -228,8 +239,9 @@ def _list_sets(state: Any) -> Iterator[tuple[frozenset[Any], Callable[[frozenset
     def replace_history(field: str, value: Any) -> Any:
         return _replace(state, "history", _replace(state.history, field, value))
 
-    for field in (each for each in ("sent", "pending", "repeated", "replies") if hasattr(state, each)):
-        yield getattr(state, field), partial(_replace, state, field)
+    for field in ("sent", "pending", "repeated", "replies"):
+        if hasattr(state, field):
+            yield getattr(state, field), partial(_replace, state, field)
     for field in record_fields(type(state.history)) or ():
         if isinstance(members := getattr(state.history, field), frozenset):
             yield members, partial(replace_history, field)
@@ -247,17 +259,17 @@ def _shrink(obligation: _Obligation, before: Any, step: Taken, first: Any) -> tu
             yield from (replace(members - {each}) for each in sorted(members, key=order, reverse=True))
         for name, node in state.nodes.pairs():
             blank = next(each for each in first.nodes.values() if type(each) is type(node))
-            fields = {
-                x: getattr(blank, x) for x in _list_fields(node) if getattr(blank, x) != getattr(node, x)
-            }
+            fields = _list_differences(node, blank)
             groups = [fields, *({x: value} for x, value in fields.items())] if fields else []
             yield from (_replace_node(state, name, group) for group in groups)
 
-    while found := next(
-        ((x, again) for x in list_smaller(before) if (again := obligation.repeat(x, step))), None
-    ):
-        before, step = found
-    return before, step
+    while True:
+        for smaller in list_smaller(before):
+            if again := obligation.repeat(smaller, step):
+                before, step = smaller, again
+                break
+        else:
+            return before, step
 
 
 def _explain(changed: Sequence[str], *, is_admitted: bool) -> str:

@@ -18,7 +18,17 @@ from checker.lang import types as ty
 from checker.lang.errors import snake_case
 from checker.lang.plain import is_guessed
 from checker.proofs.derivation.subjects import LENGTH, NODE, Subject, Term, Vocabulary
-from checker.proofs.derivation.tables import OFFSET, Atom, Candidates, Guard, Row, Table, has_epoch
+from checker.proofs.derivation.tables import (
+    OFFSET,
+    Atom,
+    Candidates,
+    Guard,
+    MixedTable,
+    Row,
+    Table,
+    VariedTable,
+    has_epoch,
+)
 
 
 @frozen
@@ -34,13 +44,11 @@ class Analysis:
 
 def analyse(vocabulary: Vocabulary, subject: Subject, states: Sequence[Row]) -> Analysis:
     """Derive the local facts of a subject. Those of a member must mention it, or its owner would have them."""
-    table, inherited = (
-        Table(vocabulary, subject.loop, subject.variables, states),
-        subject.owner.terms if subject.owner else (),
-    )
+    table = VariedTable(vocabulary, subject.loop, subject.variables, states)
+    inherited = subject.owner.terms if subject.owner else ()
     terms = [*subject.terms, *inherited]
     terms += vocabulary.look_up([x for x in terms if x is not subject.collection], subject.terms)
-    terms += vocabulary.list_role_tests(subject.terms)
+    terms += vocabulary.list_role_tests(subject.named_nodes)
     relations = _compare(table, combinations(terms, 2))
     cases = [*table.list_modes(terms), *(x for x in relations if x.terms[0].is_node or _is_position_below(x))]
     atoms = [*cases, *relations, *_list_ranges(table, terms)]
@@ -61,10 +69,12 @@ def relate_to_nodes(own: Analysis, states: Sequence[Row]) -> Iterator[Candidates
     for role in vocabulary.roles:
         is_single = vocabulary.is_single(role)
         title = snake_case(role.cls.__name__) if is_single else "any_node"
-        loop = f"{subject.loop} for m in w.nodes" + (" if m != n" if subject.variables[0] == "n" else "")
-        table = Table(vocabulary, loop, f"{subject.variables}, m", states)
+        loop = f"{subject.loop} for m in w.nodes" + (" if m != n" if subject.root == "node" else "")
+        table = VariedTable(vocabulary, loop, f"{subject.variables}, m", states)
         yield _relate(own, table, Term("m", title, NODE), role, is_specific=is_single)
-        for name in () if is_single else (x for x in subject.terms if x.is_node and x.text != "n"):
+        if is_single:
+            continue
+        for name in subject.named_nodes:
             has_role = own.table.compile(
                 "True", [*name.needs, *vocabulary.has_role(f"w.nodes[{name.text}]", role)]
             )
@@ -72,18 +82,18 @@ def relate_to_nodes(own: Analysis, states: Sequence[Row]) -> Iterator[Candidates
                 yield _relate(own, own.table, name, role, is_specific=True)
 
 
-def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: bool) -> Candidates:
-    """A variant of a row has the node from another state. Only a specific node is examined in each of its modes."""
-    vocabulary, subject, node = table.vocabulary, own.subject, f"w.nodes[{name.text}]"
+def _relate(own: Analysis, base: Table, name: Term, role: Any, *, is_specific: bool) -> Candidates:
+    """Derive what a subject implies about the node `name`. A variant of a row has that node from another state.
+
+    Only a specific node, as opposed to any node of a role, is examined in each of its modes.
+    """
+    vocabulary, subject, node = base.vocabulary, own.subject, f"w.nodes[{name.text}]"
     needs = *name.needs, *vocabulary.has_role(node, role)
     fields = vocabulary.list_node_terms(name.text, node, role, f"{name.name}_", *needs)
     keys = [*subject.terms, *(x for x in own.terms if x.text == "n" and subject.owner)]
     fields += vocabulary.look_up(fields, [x for x in keys if is_specific or not x.is_node])
-    table = table.mix(
-        fields,
-        [[(row[0], row[other], *row[2:]) for row in table.rows] for other in (2, 3)],
-        Term(node, "", role, needs=name.needs),
-    )
+    variants = [[(row[0], row[state], *row[2:]) for row in base.rows] for state in (2, 3)]  # see `Row`
+    table = MixedTable(base, fields, variants, Term(node, "", role, needs=name.needs))
     across = _compare(table, product(fields, own.terms))
 
     def may_decrease(atom: Atom) -> bool:
@@ -93,22 +103,14 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
     modes = [x for x in tests if _is_mode(x) and x.operator != ">" and (is_specific or x.terms[0].is_lookup)]
     links = [*modes, *filter(_is_position_below, across)]
     if not is_specific and vocabulary.network == "pending":
-        links += [table.compare(name, "!=", x) for x in subject.terms if x.is_node and x.text != "n"]
-    # An epoch is a growing number that the node has reached, such as a term. While it stays there, more is known.
-    reached = {
-        x.terms: x.false & table.real
-        for x in across
-        if x.operator == ">=" and is_specific and not may_decrease(x)
-    }
-    equalities = sorted(
-        (x for x in across if x.operator == "=="), key=lambda x: (x.true & table.real).bit_count()
-    )
+        links += [table.compare(name, "!=", other) for other in subject.named_nodes]
+    growing = [x for x in across if x.operator == ">=" and is_specific and not may_decrease(x)]
+    equalities = [x for x in across if x.operator == "=="]
+    equalities.sort(key=lambda x: (x.true & table.real).bit_count())
     guards: list[Guard] = []
-    for case in [(), *((table.adopt(x),) for x in own.modes)]:
-        rows = case[0].true if case else -1
-        epochs = {
-            x.terms[0]: x for x in equalities if not reached.get(x.terms, -1) & rows
-        }.values()  # the latest
+    for case in [(), *((table.adopt(mode),) for mode in own.modes)]:
+        rows = table.real & case[0].true if case else table.real
+        epochs = _list_epochs(equalities, growing, rows)
         guards += [
             (*case, *guard) for guard in ((), *combinations([*links, *epochs], 1), *product(epochs, modes))
         ]
@@ -122,6 +124,15 @@ def _relate(own: Analysis, table: Table, name: Term, role: Any, *, is_specific: 
     return evolve(table.find_clauses(subject.name, guards, conclusions), is_doubtful=is_doubtful)
 
 
+def _list_epochs(equalities: Sequence[Atom], growing: Sequence[Atom], rows: int) -> list[Atom]:
+    """Return the tests that a node is still in an epoch: a growing number, such as a term, that it has reached.
+
+    While it stays there, more is known. Of several equalities for one field, the last is kept.
+    """
+    reached = {atom.terms for atom in growing if not atom.false & rows}
+    return list({atom.terms[0]: atom for atom in equalities if atom.terms in reached}.values())
+
+
 def relate_pair(vocabulary: Vocabulary, first: Subject, second: Subject, states: Sequence[Row]) -> Candidates:
     """Derive what two subjects with the same key have in common. A variant has the second from another row.
 
@@ -129,27 +140,24 @@ def relate_pair(vocabulary: Vocabulary, first: Subject, second: Subject, states:
     """
     other, is_same = second.rename(), first is second
     has_sender = not is_same and vocabulary.network == "sent"
-    loop = f"{first.loop} {other.loop}" + (
-        f" if {'p.sender' if first.is_packet else 'n'} == q.sender" if has_sender else ""
-    )
-    table = Table(vocabulary, loop, f"{first.variables}, {other.variables}", states)
-    rows, end = table.rows, -len(other.variables.split(","))
-    table = table.mix(
-        other.terms,
-        [
-            [(*a[:end], *b[end:]) for a, b in zip(rows, rows[n:] + rows[:n], strict=True)]
-            for n in (len(rows) // 3, len(rows) // 2)
-        ],
-    )
+    loop = f"{first.loop} {other.loop}"
+    if has_sender:
+        loop += f" if {'p.sender' if first.is_packet else 'n'} == q.sender"
+    base = VariedTable(vocabulary, loop, f"{first.variables}, {other.variables}", states)
+    rows, end = base.rows, -len(other.variables.split(","))
+    variants = [
+        [(*a[:end], *b[end:]) for a, b in zip(rows, [*rows[shift:], *rows[:shift]], strict=True)]
+        for shift in (len(rows) // 3, len(rows) // 2)
+    ]
+    table = MixedTable(base, other.terms, variants)
     pairs = zip(first.terms, other.terms, strict=True) if is_same else product(first.terms, other.terms)
     across = _compare(
         table, (pair for pair in pairs if not (has_sender and "sender" in (pair[0].name, pair[1].name)))
     )
     equalities = [x for x in across if x.operator == "=="]
     keys = [key for size in range(4) for key in combinations(equalities, size)]
-    tests = [x for x in across if x.operator in ("<", ">")] + [
-        x for x in table.list_modes(first.terms) if _is_mode(x) and x.operator != ">"
-    ]
+    tests = [x for x in across if x.operator in ("<", ">")]
+    tests += [x for x in table.list_modes(first.terms) if _is_mode(x) and x.operator != ">"]
     guards: list[Guard] = [*keys, *((*key, test) for key in keys if len(key) < 3 for test in tests)]
     unequal = [table.compare(x.terms[0], "!=", x.terms[1]) for x in equalities if not is_same]
     name = f"{first.name}_pairs_have" if is_same else f"{first.name}_and_{second.name}_have"
@@ -172,7 +180,9 @@ def _is_mode(atom: Atom) -> bool:
 
 
 def _list_ranges(table: Table, terms: Sequence[Term]) -> Iterator[Atom]:
-    for term in (each for each in terms if isinstance(each.type, ty.IntType)):
+    for term in terms:
+        if not isinstance(term.type, ty.IntType):
+            continue
         if is_guessed(term.type):
             yield table.test(term, ">=", 0)
         for constant in _list_constants(table, term, is_added=False):

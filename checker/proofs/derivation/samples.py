@@ -33,8 +33,15 @@ from checker.proofs.session import Session
 STEPS = (300, 4000, 7000, 1500, 800)
 """The number of steps at the smallest size, and at each of the next sizes."""
 
-WEIGHTS = ((8,), (0.3, 2), (0.3, 1, 4), (1, 3), (0, 0.3, 1), (0.3, 1))
-"""A plain run draws its weights from these: for a new packet, an old one, a timer, a request, a crash, and the rest."""
+WEIGHTS = {
+    "deliver": (8,),
+    "redeliver": (0.3, 2),
+    "timer": (0.3, 1, 4),
+    "request": (1, 3),
+    "crash": (0, 0.3, 1),
+    "other": (0.3, 1),
+}
+"""A run without a scheduler draws one of these weights for each kind of step."""
 
 MAX_STEPS = 140
 """Maximum length of a run. Longer ones mostly repeat themselves with larger numbers."""
@@ -108,24 +115,27 @@ class AbstractNodes(ClusterNodes):
 
     def wander(self, random: Random) -> None:
         """Take independent random steps. They overlap more than a scheduler's, which follow the rounds of a protocol."""
-        weights, due, old = list(map(random.choice, WEIGHTS)), list[Message](), list[Message]()
-        for kind in random.choices(range(len(weights)), weights, k=self._steps):
-            due += self.take_sent()
+        weights = [random.choice(choices) for choices in WEIGHTS.values()]
+        undelivered, delivered = list[Message](), list[Message]()
+        for kind in random.choices(list(WEIGHTS), weights, k=self._steps):
+            undelivered += self.take_sent()
             node = random.randrange(self.size)
             if not self.is_up(node):
                 self.restart(node)
-            elif kind == 0 and due:
-                old.append(due.pop(random.randrange(len(due))))
-                self.deliver(old[-1], keep=True)
-            elif kind == 1 and old:
-                self.deliver(random.choice(old), keep=True)
-            elif kind == 2 and (timers := self.list_timers(node)):
+            elif kind == "deliver" and undelivered:
+                delivered.append(undelivered.pop(random.randrange(len(undelivered))))
+                self.deliver(delivered[-1], keep=True)
+            elif kind == "redeliver" and delivered:
+                self.deliver(random.choice(delivered), keep=True)
+            elif kind == "timer" and (timers := self.list_timers(node)):
                 self.fire(node, random.choice(timers))
-            elif kind == 3:
-                any(self.request((node + offset) % self.size, random) for offset in range(self.size))
-            elif kind == 4:
+            elif kind == "request":
+                for offset in range(self.size):
+                    if self.request((node + offset) % self.size, random):
+                        break
+            elif kind == "crash":
                 self.crash(node, random)
-            elif kind == 5:
+            elif kind == "other":
                 self.take_other_step(random)
 
 
@@ -151,7 +161,8 @@ class Sample:
         """Add a step, unless it has changed nothing."""
         if step.world != before:
             self.steps.append((before, step))
-            self.states += filter(None, [step.world])
+            if step.world is not None:
+                self.states.append(step.world)
 
 
 def take_samples(declaration: Declaration, free: FreeConstants, session: Session) -> Sequence[Sample]:
@@ -170,13 +181,15 @@ def take_samples(declaration: Declaration, free: FreeConstants, session: Session
             sample, random = Sample(SimulatedModel(variant, ())), Random(f"{session.seed} {size}")
             for _ in range(steps // 8):  # a run may have no step to take
                 session.poll()
-                if sample.instance.steps > steps or not (
-                    start := variant.guard.call(sample.instance.start, random)
-                ):
+                if sample.instance.steps > steps:
+                    break
+                start = variant.guard.call(sample.instance.start, random)
+                if not start:
                     break
                 sample.states.append(start[0].world)
                 play(sample.instance, start[0].world, sample.record, random)
-            samples += [sample] if sample.states else []
+            if sample.states:
+                samples.append(sample)
     return samples
 
 
@@ -191,11 +204,9 @@ def list_rows(samples: Sequence[Sample], random: Random) -> list[tuple[Any, ...]
         if isinstance(value, frozenset | set):
             return in_order(frozenset(value))
         names = record_fields(type(value)) if is_opened else None
-        return (
-            SimpleNamespace(**{x: simplify(getattr(value, x), is_opened=x == "history") for x in names})
-            if names
-            else value
-        )
+        if not names:
+            return value
+        return SimpleNamespace(**{x: simplify(getattr(value, x), is_opened=x == "history") for x in names})
 
     for sample in samples:
         states = [simplify(state) for state in sample.states]

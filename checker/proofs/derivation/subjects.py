@@ -5,7 +5,7 @@ from __future__ import annotations
 import builtins
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any
+from typing import Any, Literal
 
 from attrs import evolve, frozen
 
@@ -66,16 +66,37 @@ def make_test(text: str, name: str, operators: tuple[str, str], words: tuple[str
 class Subject:
     """The clauses of a comprehension, the variables that they bind, and the terms of what they range over.
 
-    The subject for the members of a `collection` has that of the node or packet as its `owner`.
+    The subject for the members of a `collection` has that of the node or packet as its `owner`, and the same `root`.
     """
 
+    root: Literal["node", "packet", "reply", "history"]
     name: str
     loop: str
     variables: str
     terms: tuple[Term, ...]
     owner: Subject | None = None
     collection: Term | None = None
-    is_packet: bool = False
+
+    @property
+    def is_node(self) -> bool:
+        """True if it ranges over the nodes of a role."""
+        return self.root == "node" and self.collection is None
+
+    @property
+    def is_packet(self) -> bool:
+        """True if it ranges over the packets with one class of message."""
+        return self.root == "packet" and self.collection is None
+
+    @property
+    def is_history_set(self) -> bool:
+        """True if it ranges over the members of a set in the history."""
+        is_set = self.collection is not None and isinstance(self.collection.type, ty.SetType)
+        return self.root == "history" and is_set
+
+    @property
+    def named_nodes(self) -> list[Term]:
+        """The terms that name a node, apart from the node that it ranges over."""
+        return [term for term in self.terms if term.is_node and term.text != "n"]
 
     def is_mentioned_in(self, text: str) -> bool:
         """False for an expression about a member that does not use it, and so belongs to the member's owner."""
@@ -115,11 +136,9 @@ class Vocabulary:
     """The subjects and terms of one model. `classes` has those that they mention, and `imports` their modules."""
 
     def __init__(self, declaration: Declaration, program: Program, free: FreeConstants) -> None:
-        self.scope, self.quantities, self.free = (
-            Scope(declaration),
-            Quantities(program),
-            free,
-        )
+        self.scope = Scope(declaration)
+        self.free = free
+        self.quantities = Quantities(program)
         self.quantities.relate_keys()
         self.has_positions = False
         """True once the items of lists are examined, and not only their lengths."""
@@ -133,7 +152,8 @@ class Vocabulary:
 
     def refer_to(self, cls: type[Any]) -> str:
         """Return the name by which a lemma refers to a class."""
-        path, module = self.scope.reference_to(cls := python_class(cls))
+        cls = python_class(cls)
+        path, module = self.scope.reference_to(cls)
         name = path.replace(".", "_")
         while name in RESERVED or self.classes.setdefault(name, cls) is not cls:
             name += "_"
@@ -203,29 +223,17 @@ class Vocabulary:
             case ty.BoolType():
                 yield evolve(term, opposite=(f"not {text}", f"not_{name}"))
             case ty.SeqType():
-                yield from (
-                    term,
-                    Term(f"len({text})", f"{name}_length", key_type(term), f"len {term.origin}", needs),
-                )
+                yield term
+                yield Term(f"len({text})", f"{name}_length", key_type(term), f"len {term.origin}", needs)
             case ty.SetType() | ty.MapType():
                 yield term
                 yield make_test(
                     f"len({text}) {{}} 0", f"{name}_{{}}", ("==", ">"), ("empty", "nonempty"), *needs
                 )
-                for quorum in (
-                    self.format_quorums(text)
-                    if getattr(getattr(term.type, "item", None), "cls", None) is NodeId
-                    else ()
-                ):
-                    yield Term(
-                        quorum,
-                        f"{name}_quorum",
-                        BOOL,
-                        "",
-                        needs,
-                        (f"not {quorum}", f"no_{name}_quorum"),
-                        is_incidental=True,
-                    )
+                if isinstance(term.type, ty.SetType) and _has_node_keys(term):
+                    for quorum in self.format_quorums(text):
+                        opposite = f"not {quorum}", f"no_{name}_quorum"
+                        yield Term(quorum, f"{name}_quorum", BOOL, "", needs, opposite, is_incidental=True)
             case ty.IntType() | ty.EnumType() | ty.SortType():
                 yield term
 
@@ -233,13 +241,15 @@ class Vocabulary:
         present = [each for each in options if not isinstance(each, ty.NoneType)]
         if present and len(present) < len(options):
             text, name = f"{term.text} {{}} None", f"{{}}_{term.name}"
-            yield (test := make_test(text, name, ("is not", "is"), ("has", "no"), *term.needs))
+            test = make_test(text, name, ("is not", "is"), ("has", "no"), *term.needs)
+            yield test
             term = evolve(term, needs=(*term.needs, test.text))
         for option in present:
             if len(present) == 1:
                 yield from self.walk(evolve(term, type=option))
             elif isinstance(option, ty.RecordType):
-                yield (test := self._test_class(term, term.text, option.cls))
+                test = self._test_class(term, term.text, option.cls)
+                yield test
                 yield from self.walk(evolve(term, type=option, needs=(*term.needs, test.text)))
 
     def _test_class(self, term: Term, text: str, cls: type[Any]) -> Term:
@@ -273,10 +283,9 @@ class Vocabulary:
             *(evolve(x, is_incidental=True) for x in (*timers, down)),
         ]
 
-    def list_role_tests(self, terms: Iterable[Term]) -> list[Term]:
-        """Return the tests for the role of each node that the terms name."""
-        nodes = [term for term in terms if term.is_node and term.text != "n"]
-        roles = self.roles[:1] if len(self.roles) == 2 else self.roles if self.roles[1:] else ()
+    def list_role_tests(self, nodes: Iterable[Term]) -> list[Term]:
+        """Return the tests for the role of each node."""
+        roles = self.roles if len(self.roles) > 2 else self.roles[:-1]  # one test tells two roles apart
         return [self._test_class(term, f"w.nodes[{term.text}]", role.cls) for term in nodes for role in roles]
 
     def has_members(self, term: Term) -> bool:
@@ -286,26 +295,27 @@ class Vocabulary:
     def look_up(self, collections: Iterable[Term], keys: Sequence[Term]) -> Iterator[Term]:
         """Yield whether each collection has each key that fits it, and the terms of the value there."""
         for whole in filter(self.has_members, collections):
-            is_list, is_set = isinstance(whole.type, ty.SeqType), isinstance(whole.type, ty.SetType)
-            origin = f"len {whole.origin}" if is_list else whole.origin if is_set else f"key {whole.origin}"
-            wanted = Term("", "", key_type(whole), origin)
-            for key in (each for each in keys if self.are_comparable(wanted, each)):
-                needs, name = (*whole.needs, *key.needs), f"{whole.name}_at_{key.name}"
-                if not is_list:
-                    text, words = f"{key.text} {{}} {whole.text}", f"{key.name}_{{}}_{whole.name}"
-                    test = make_test(text, words, ("in", "not in"), ("in", "not_in"), *needs)
-                    yield evolve(test, is_lookup=True)
-                    if not is_set:
-                        entry = f"{whole.text}[{key.text}]"
-                        yield from self.walk(
-                            Term(entry, name, whole.type.value, whole.origin, (*needs, test.text))
-                        )
-                elif not key.text.startswith(("len(", "s.")):
-                    for index in (key.text,) if key.name == "position" else (key.text, f"{key.text} - 1"):
-                        exists = (*needs, f"0 <= {index} < len({whole.text})")
-                        yield from self.walk(
-                            Term(f"{whole.text}[{index}]", name, whole.type.item, whole.origin, exists)
-                        )
+            wanted = Term("", "", key_type(whole), _key_origin(whole))
+            look_up = self._look_up_index if isinstance(whole.type, ty.SeqType) else self._look_up_key
+            for key in keys:
+                if self.are_comparable(wanted, key):
+                    yield from look_up(whole, key, f"{whole.name}_at_{key.name}", (*whole.needs, *key.needs))
+
+    def _look_up_key(self, whole: Term, key: Term, name: str, needs: Sequence[str]) -> Iterator[Term]:
+        text, words = f"{key.text} {{}} {whole.text}", f"{key.name}_{{}}_{whole.name}"
+        test = make_test(text, words, ("in", "not in"), ("in", "not_in"), *needs)
+        yield evolve(test, is_lookup=True)
+        if isinstance(whole.type, ty.MapType):
+            entry = f"{whole.text}[{key.text}]"
+            yield from self.walk(Term(entry, name, whole.type.value, whole.origin, (*needs, test.text)))
+
+    def _look_up_index(self, whole: Term, key: Term, name: str, needs: Sequence[str]) -> Iterator[Term]:
+        if key.text.startswith(("len(", "s.")):
+            return
+        indexes = [key.text] if key.name == "position" else [key.text, f"{key.text} - 1"]
+        for index in indexes:
+            exists = (*needs, f"0 <= {index} < len({whole.text})")
+            yield from self.walk(Term(f"{whole.text}[{index}]", name, whole.type.item, whole.origin, exists))
 
     # -- subjects --
 
@@ -314,9 +324,8 @@ class Vocabulary:
         for role in self.roles:
             loop = " if ".join(["for n, s in w.nodes.items()", *self.has_role("s", role)])
             terms = Term("n", "itself", NODE), *self.list_node_terms("n", "s", role), *self._list_counters()
-            yield Subject(
-                snake_case(role.cls.__name__), loop, "n, s", (*terms, *self._list_coverage(terms, "u != n"))
-            )
+            terms += tuple(self._list_coverage(terms, "u != n"))
+            yield Subject("node", snake_case(role.cls.__name__), loop, "n, s", terms)
 
     def _list_counters(self) -> Iterator[Term]:
         """Yield tests of the numbers of requests and crashes, if the proof keeps a limit on them."""
@@ -328,39 +337,31 @@ class Vocabulary:
 
     def _list_coverage(self, terms: Iterable[Term], *conditions: str) -> Iterator[Term]:
         """Yield whether each set or dict of nodes has all those of a role that meet the conditions."""
-        for whole in (each for each in terms if getattr(key_type(each), "cls", None) is NodeId):
+        for whole in filter(_has_node_keys, terms):
             for role in self.roles:
                 loop = " if ".join(["for u in w.nodes", *conditions, *self.has_role("w.nodes[u]", role)])
-                text, name = (
-                    f"{{}}all(u in {whole.text} {loop})",
-                    f"{whole.name}_{{}}_nodes",
-                )
-                yield evolve(
-                    make_test(text, name, ("", "not "), ("has", "lacks"), *whole.needs), is_incidental=True
-                )
+                text, name = f"{{}}all(u in {whole.text} {loop})", f"{whole.name}_{{}}_nodes"
+                test = make_test(text, name, ("", "not "), ("has", "lacks"), *whole.needs)
+                yield evolve(test, is_incidental=True)
 
     def list_packets(self, field: str) -> Iterator[Subject]:
         """Yield a subject for each class of message in a field of the state."""
         (message,) = (type_ for name, type_ in self._state[field].item.fields if name == "message")
-        for option in (each for each in options_of(message) if isinstance(each, ty.RecordType)):
+        for option in _list_record_types(message):
             loop = f"for p in w.{field} if isinstance(p.message, {self.refer_to(option.cls)})"
             ends = Term("p.sender", "sender", NODE), Term("p.to", "receiver", NODE)
             terms = *ends, *self.list_fields("p.message", option)
             terms += tuple(self._list_coverage(terms))
-            yield Subject(snake_case(option.cls.__name__), loop, "p", terms, is_packet=True)
+            yield Subject("packet", snake_case(option.cls.__name__), loop, "p", terms)
 
     def list_records(self) -> Iterator[Subject]:
         """Yield a subject for each class of reply, and for each collection of the history."""
-        for option in (
-            each for each in options_of(self._state["replies"].item) if isinstance(each, ty.RecordType)
-        ):
+        for option in _list_record_types(self._state["replies"].item):
             loop = f"for r in w.replies if isinstance(r, {self.refer_to(option.cls)})"
-            yield Subject(
-                f"{snake_case(option.cls.__name__)}_reply", loop, "r", (*self.list_fields("r", option),)
-            )
-        history = Subject(
-            "history", "", "", (*self.walk(Term("w.history", "history", self._state["history"])),)
-        )
+            name = f"{snake_case(option.cls.__name__)}_reply"
+            yield Subject("reply", name, loop, "r", tuple(self.list_fields("r", option)))
+        terms = tuple(self.walk(Term("w.history", "history", self._state["history"])))
+        history = Subject("history", "history", "", "", terms)
         yield from (evolve(each, owner=None) for each in self.list_members(history))
 
     def list_members(self, owner: Subject) -> Iterator[Subject]:
@@ -374,18 +375,18 @@ class Vocabulary:
                 case ty.MapType(key=key, value=value):
                     loop = f"k, v in {whole.text}.items()"
                     terms = [
-                        *self.walk(Term("k", "key", key, f"key {whole.origin}")),
+                        *self.walk(Term("k", "key", key, _key_origin(whole))),
                         *self.walk(Term("v", "value", value, whole.origin)),
                     ]
                 case _:
                     loop = f"k, v in enumerate({whole.text})"
-                    position = Term("k", "position", key_type(whole), f"len {whole.origin}")
+                    position = Term("k", "position", key_type(whole), _key_origin(whole))
                     terms = [position, *self.walk(Term("v", "item", whole.type.item, whole.origin))]
-            is_plain = (len(self.roles) == 1 and not owner.is_packet) or not owner.variables
+            is_plain = (len(self.roles) == 1 and not owner.is_packet) or owner.root == "history"
             name = whole.name.removeprefix("history_") if is_plain else f"{owner.name}_{whole.name}"
             loops = " if ".join([owner.loop, *whole.needs]) + f" for {loop}"
             variables = ", ".join(filter(None, [owner.variables, loop.partition(" in ")[0]]))
-            yield Subject(name, loops.strip(), variables, tuple(terms), owner, whole)
+            yield Subject(owner.root, name, loops.strip(), variables, tuple(terms), owner, whole)
 
 
 def key_type(term: Term) -> ty.FiniteType | None:
@@ -396,3 +397,21 @@ def key_type(term: Term) -> ty.FiniteType | None:
         case ty.SeqType(text=limit):
             return LENGTH if term.type.guess is not ty.Guess.NONE else ty.IntType(0, None, f"0 .. {limit}")
     return None
+
+
+def _key_origin(collection: Term) -> str:
+    """Return the origin by which `Quantities` knows a collection's members, keys or positions."""
+    match collection.type:
+        case ty.SeqType():
+            return f"len {collection.origin}"
+        case ty.MapType():
+            return f"key {collection.origin}"
+    return collection.origin
+
+
+def _has_node_keys(term: Term) -> bool:
+    return getattr(key_type(term), "cls", None) is NodeId
+
+
+def _list_record_types(type_: ty.FiniteType) -> list[ty.RecordType]:
+    return [option for option in options_of(type_) if isinstance(option, ty.RecordType)]

@@ -8,15 +8,14 @@ a clause takes a few operations. Thousands of clauses hold, and most follow from
 from __future__ import annotations
 
 import json
-import operator
 import re
+from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
-from copy import copy
 from enum import Enum
 from functools import cache, reduce
-from itertools import chain, repeat, starmap
-from math import inf
+from itertools import chain, starmap
+from operator import and_, eq, ge, gt, le, lt, ne, or_
 from random import Random
 from typing import Any
 
@@ -46,9 +45,7 @@ OFFSET = "<= +"
 """The operator of an atom such as `a <= b + 1`. Small samples suggest it too readily to allow it a guard."""
 
 _WORDS = {"==": "is", "!=": "is_not", "<": "below", "<=": "at_most", ">": "above", ">=": "at_least"}
-_TESTS = dict(
-    zip(_WORDS, (operator.eq, operator.ne, operator.lt, operator.le, operator.gt, operator.ge), strict=True)
-)
+_TESTS = {"==": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 
 
 @frozen(eq=False)
@@ -122,86 +119,25 @@ def has_epoch(guard: Guard) -> bool:
     )
 
 
-class Table:
-    """The rows of a loop in the first of some states. Each term varies a little on its own, except after `mix`."""
+class Table(ABC):
+    """The rows of a loop, and their variants. The low bits of a set of rows stand for the `real` ones."""
 
-    def __init__(self, vocabulary: Vocabulary, loop: str, variables: str, states: Sequence[Row]) -> None:
-        self.vocabulary, self._loop, self._variables = vocabulary, loop, "self, w, _earlier, _other"
-        bind = self.compile(f"[({self._variables}, {variables}) {loop}]")
-        self._variables += f", {variables}"
-        self.rows: list[Row] = []
-        # Rows from many states show more. But the order of a node's own sets differs between processes.
-        self._random, per_state = (
-            Random(0),
-            inf if re.search(r"for \w+ in [stpr]\.", loop) else ROWS_PER_STATE,
-        )
-        for state in states:
-            rows = bind(*state)
-            self.rows += rows if len(rows) <= per_state else self._random.sample(rows, int(per_state))
-            if len(self.rows) >= MAX_ROWS:
-                break
-        self.real = (1 << len(self.rows)) - 1
-        self._mixed: Collection[Term] = ()
-        self._mixed_rows: Sequence[Row] = ()
-        self._copies, self._shared = 0, ""
-        self.list_values, self._split = cache(self._list_values), cache(self._split_rows)
-
-    def mix(
-        self, terms: Collection[Term], variants: Sequence[Sequence[Row]], shared: Term | None = None
-    ) -> Table:
-        """Return a table whose variants evaluate some terms on other rows. A clause must relate those to the rest.
-
-        A subexpression that those terms have `shared` is evaluated only once.
-        """
-        table, rows = copy(self), [*self.rows, *chain(*variants)]
-        values = repeat(None) if shared is None else starmap(self.compile(shared.text, shared.needs), rows)
-        table._mixed, table._copies, table._split = terms, len(variants) + 1, cache(table._split_rows)
-        table._shared = "_shared" if shared is None else shared.text
-        table._mixed_rows = [(*row, value) for row, value in zip(rows, values, strict=False)]
-        return table
+    def __init__(self, vocabulary: Vocabulary, loop: str, parameters: str, rows: Sequence[Row]) -> None:
+        self.vocabulary, self.loop, self.parameters, self.rows = vocabulary, loop, parameters, rows
+        self.real = (1 << len(rows)) - 1
+        self.list_values = cache(self._list_values)
+        self._split = cache(self._split_rows)
 
     def compile(self, text: str, needs: Sequence[str] = ()) -> Callable[..., Any]:
         """Return an expression as a function of a row. It returns `...` where the needs fail."""
-        return self._define(self._variables, format_guarded(text, needs))
-
-    def _define(self, parameters: str, body: str) -> Callable[..., Any]:
-        function: Callable[..., Any] = eval(f"lambda {parameters}: {body}", self.vocabulary.classes)  # noqa: S307 - names of fields and classes
-        return function
+        return _define(self.vocabulary, self.parameters, format_guarded(text, needs))
 
     def _list_values(self, term: Term) -> list[Any]:
         return list(starmap(self.compile(term.text, term.needs), self.rows))
 
+    @abstractmethod
     def _split_rows(self, term: Term) -> Mapping[Any, int]:
         """Return the rows and variants in which a term has each value."""
-        if term in self._mixed:
-            text = format_guarded(term.text, term.needs).replace(self._shared, "_shared")
-            values = list(starmap(self._define(f"{self._variables}, _shared", text), self._mixed_rows))
-        else:
-            values = self.list_values(term)
-        codes = {value: chr(index) for index, value in enumerate(dict.fromkeys(values))}
-        text, zeros = "".join(map(codes.__getitem__, reversed(values))), "0" * len(codes)
-        split = {x: int(text.translate(zeros[:i] + "1" + zeros[i + 1 :]), 2) for i, x in enumerate(codes)}
-        split.pop(..., None)
-        if not self._copies:
-            return self._vary(term, split)
-        shifts = [number * len(self.rows) for number in range(1 if term in self._mixed else self._copies)]
-        return {value: _union(rows << shift for shift in shifts) for value, rows in split.items()}
-
-    def _vary(self, term: Term, real: Mapping[Any, int]) -> Mapping[Any, int]:
-        size, random, rows = len(self.rows), self._random, defaultdict(int, real)
-        domain = sorted({*real, *self.vocabulary.list_constants(term)}, key=str)
-        for number in range(1, VARIANTS + 1):
-            varied = reduce(operator.and_, (random.getrandbits(size) for _ in range(2 + number % 3)))
-            shift = random.choice((-1, 1, -1, 1, -2, 2))
-            for value, mask in real.items():
-                if not isinstance(term.type, ty.IntType):
-                    other = domain[(domain.index(value) + shift) % len(domain)]
-                else:
-                    other = value + shift if is_guessed(term.type) else max(value + shift, term.type.low or 0)
-                changed = 0 if term.text.startswith("self.") else mask & varied
-                rows[value] |= (mask ^ changed) << number * size
-                rows[other] |= changed << number * size
-        return rows
 
     # -- atoms --
 
@@ -254,7 +190,7 @@ class Table:
         """Return each guard with its rows, shortest first. It must apply to enough rows, and no earlier one to the same."""
         distinct: dict[int, tuple[Guard, int]] = {}
         for guard in sorted(guards, key=len):
-            rows = reduce(operator.and_, (atom.true for atom in guard), -1)
+            rows = reduce(and_, (atom.true for atom in guard), -1)
             if (rows & self.real).bit_count() >= MIN_SUPPORT:
                 distinct.setdefault(rows & self.real, (guard, rows))
         return list(distinct.values())
@@ -268,27 +204,109 @@ class Table:
     ) -> Candidates:
         """Return the implications that hold in every row. A loop without any row may be impossible."""
         if not self.rows:
-            return Candidates(subject, self._loop, [((), Atom("False", "never", (), "", 0, 1), 1)])
-        found = []
-        goals = [(x, x.true & self.real, x.false & self.real) for x in dict.fromkeys(conclusions)]
-        exact = [goal for goal in goals if goal[0].operator != OFFSET]
+            return Candidates(subject, self.loop, [((), Atom("False", "never", (), "", 0, 1), 1)])
+        implications = []
+        atoms = list(dict.fromkeys(conclusions))
+        exact = [atom for atom in atoms if atom.operator != OFFSET]
         for guard, rows in self.list_guards(guards):
-            real = rows & self.real
-            for atom, true, false in exact if guard else goals:
-                is_implied = not real & false and (excluded := rows & atom.false)
-                if (
-                    is_implied
-                    and excluded.bit_count() >= MIN_EXCLUDED[len(guard)]
-                    and (real & true).bit_count() >= MIN_SUPPORT
-                ):
-                    found.append((guard, atom, excluded))
-        found = [each for each in found if fits is None or fits(*each[:2])]
-        found.sort(key=lambda each: (len(each[0]), -each[2].bit_count()))
-        return Candidates(subject, self._loop, found)
+            real, allowed = rows & self.real, exact if guard else atoms
+            for atom in allowed:
+                if real & atom.false or (real & atom.true).bit_count() < MIN_SUPPORT:
+                    continue
+                excluded = rows & atom.false
+                if excluded.bit_count() >= MIN_EXCLUDED[len(guard)] and (fits is None or fits(guard, atom)):
+                    implications.append((guard, atom, excluded))
+        implications.sort(key=lambda each: (len(each[0]), -each[2].bit_count()))
+        return Candidates(subject, self.loop, implications)
+
+
+class VariedTable(Table):
+    """The rows of a loop in the first of some states. In a variant, each term differs a little, independently."""
+
+    def __init__(self, vocabulary: Vocabulary, loop: str, variables: str, states: Sequence[Row]) -> None:
+        self._random = Random(0)
+        fixed = "self, w, _earlier, _other"
+        bind = _define(vocabulary, fixed, f"[({fixed}, {variables}) {loop}]")
+        # A few rows from many states show most. But the order of a node's own sets differs between processes.
+        is_ordered = not re.search(r"for \w+ in [stpr]\.", loop)
+        rows: list[Row] = []
+        for state in states:
+            bindings = bind(*state)
+            if is_ordered and len(bindings) > ROWS_PER_STATE:
+                bindings = self._random.sample(bindings, ROWS_PER_STATE)
+            rows += bindings
+            if len(rows) >= MAX_ROWS:
+                break
+        super().__init__(vocabulary, loop, f"{fixed}, {variables}", rows)
+
+    def _split_rows(self, term: Term) -> Mapping[Any, int]:
+        real = _group_by_value(self.list_values(term))
+        size, random, rows = len(self.rows), self._random, defaultdict(int, real)
+        domain = sorted({*real, *self.vocabulary.list_constants(term)}, key=str)
+        for number in range(1, VARIANTS + 1):
+            varied = reduce(and_, (random.getrandbits(size) for _ in range(2 + number % 3)))
+            shift = random.choice((-1, 1, -1, 1, -2, 2))
+            for value, mask in real.items():
+                if not isinstance(term.type, ty.IntType):
+                    other = domain[(domain.index(value) + shift) % len(domain)]
+                else:
+                    other = value + shift if is_guessed(term.type) else max(value + shift, term.type.low or 0)
+                changed = 0 if term.text.startswith("self.") else mask & varied
+                rows[value] |= (mask ^ changed) << number * size
+                rows[other] |= changed << number * size
+        return rows
+
+
+class MixedTable(Table):
+    """The rows of another table. A variant evaluates some terms on other rows, so a clause must relate those to the rest.
+
+    A subexpression that those terms have `shared` is evaluated only once.
+    """
+
+    def __init__(
+        self,
+        table: Table,
+        terms: Collection[Term],
+        variants: Sequence[Sequence[Row]],
+        shared: Term | None = None,
+    ) -> None:
+        super().__init__(table.vocabulary, table.loop, table.parameters, table.rows)
+        self.list_values = table.list_values
+        self._terms, self._shared, self._copies = terms, shared, len(variants) + 1
+        evaluate = self.compile("None") if shared is None else self.compile(shared.text, shared.needs)
+        self._all_rows = [(*row, evaluate(*row)) for row in chain(self.rows, *variants)]
+
+    def _split_rows(self, term: Term) -> Mapping[Any, int]:
+        if term not in self._terms:
+            shifts = [number * len(self.rows) for number in range(self._copies)]
+            real = _group_by_value(self.list_values(term))
+            return {value: _union(rows << shift for shift in shifts) for value, rows in real.items()}
+        text = format_guarded(term.text, term.needs)
+        if self._shared is not None:
+            text = text.replace(self._shared.text, "_shared")
+        evaluate = _define(self.vocabulary, f"{self.parameters}, _shared", text)
+        return _group_by_value(list(starmap(evaluate, self._all_rows)))
+
+
+def _define(vocabulary: Vocabulary, parameters: str, body: str) -> Callable[..., Any]:
+    function: Callable[..., Any] = eval(f"lambda {parameters}: {body}", vocabulary.classes)  # noqa: S307 - names of fields and classes
+    return function
+
+
+def _group_by_value(values: Sequence[Any]) -> dict[Any, int]:
+    """Return the set of rows that have each value, except for the undefined value `...`."""
+    # Each value becomes a character, so that `translate` writes all binary digits of a set at once.
+    codes = {value: chr(index) for index, value in enumerate(dict.fromkeys(values))}
+    text, zeros = "".join(map(codes.__getitem__, reversed(values))), "0" * len(codes)
+    return {
+        value: int(text.translate(zeros[:index] + "1" + zeros[index + 1 :]), 2)
+        for index, value in enumerate(codes)
+        if value is not ...
+    }
 
 
 def _union(masks: Iterable[int]) -> int:
-    return reduce(operator.or_, masks, 0)
+    return reduce(or_, masks, 0)
 
 
 def format_guarded(text: str, needs: Sequence[str]) -> str:

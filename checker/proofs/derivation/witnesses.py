@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from functools import cache, partial
-from itertools import combinations, islice, permutations, repeat, starmap
+from itertools import combinations, permutations, repeat, starmap
 from typing import Any
 
 from attrs import evolve, frozen
@@ -59,21 +59,18 @@ class Alternatives:
 
     def choose(self, rejected: Container[Clause]) -> Iterator[Clause]:
         """Yield the first that holds, and that the prover has not rejected."""
-        return islice(
-            (
-                evolve(clause, rank=self.rank)
-                for clause, holds in self.clauses
-                if clause not in rejected and holds()
-            ),
-            1,
-        )
+        for clause, holds in self.clauses:
+            if clause not in rejected and holds():
+                yield evolve(clause, rank=self.rank)
+                return
 
 
 class _Matcher:
     """Finds the patterns of one class of witness for one subject."""
 
     def __init__(self, own: Analysis, witness: Subject) -> None:
-        self._own, self.witness, vocabulary = own, witness, own.table.vocabulary
+        self._own, self.witness = own, witness
+        vocabulary = own.table.vocabulary
         self.slots = [term for term in witness.terms if term.is_scalar]
         terms = [term for term in own.terms if term.is_scalar]
         terms += [evolve(x, text=f"{x.text} - 1") for x in terms if vocabulary.is_index(x)]
@@ -110,29 +107,35 @@ class _Matcher:
 
     def find(self, rows: Sequence[int]) -> Iterator[tuple[int, list[Equation]]]:
         """Yield the largest patterns that some rows share, with their equations, unless more rows are known to have them."""
-        patterns, subject = [-1], self._own.subject
+        if len(rows) < MIN_ROWS:
+            return
+        patterns = [-1]  # all bits
         for row in rows[:MAX_ROWS]:
-            if not any(patterns := _keep_largest(a & b for a in patterns for b in self._match(row))):
+            patterns = _keep_largest(a & b for a in patterns for b in self._match(row))
+            if not any(patterns):
                 return
         for pattern in patterns:
-            chosen = [
-                self._equations[index]
-                for index in _list_bits(pattern)
-                if sum(not self._undefined[row] >> index & 1 for row in rows[:MAX_ROWS]) >= MIN_ROWS
-            ]
-            chosen.sort(key=lambda each: bool(each.term and each.term.needs))
-            equations = list({x.slot: x for x in reversed(chosen)}.values())
-            is_new = not any(not pattern & ~other and wider.issuperset(rows) for wider, other in self._found)
-            if (
-                chosen
-                and is_new
-                and (
-                    subject.owner is None
-                    or any(x.term and subject.is_mentioned_in(x.term.text) for x in equations)
-                )
-            ):
+            equations = self._choose_equations(pattern, rows[:MAX_ROWS])
+            is_known = any(not pattern & ~other and wider.issuperset(rows) for wider, other in self._found)
+            if equations and not is_known and self._mentions_subject(equations):
                 self._found.append((set(rows), pattern))
                 yield sum(1 << self._equations.index(x) for x in equations), equations
+
+    def _choose_equations(self, pattern: int, rows: Sequence[int]) -> list[Equation]:
+        """Return one equation of a pattern for each field, preferably one whose term is always defined."""
+        supported = [
+            self._equations[index]
+            for index in _list_bits(pattern)
+            if sum(not self._undefined[row] & (1 << index) for row in rows) >= MIN_ROWS
+        ]
+        supported.sort(key=lambda each: bool(each.term and each.term.needs))
+        return list({each.slot: each for each in reversed(supported)}.values())
+
+    def _mentions_subject(self, equations: Sequence[Equation]) -> bool:
+        subject = self._own.subject
+        return subject.owner is None or any(
+            x.term and subject.is_mentioned_in(x.term.text) for x in equations
+        )
 
     def format_some(self, equations: Iterable[Equation]) -> str:
         """Return the claim that a witness satisfies some equations."""
@@ -146,92 +149,102 @@ class _Matcher:
         vocabulary, name = self._own.table.vocabulary, self.witness.name
         some = self.format_some([Equation(voter, f"{rename(voter.text, NAMES)} == u"), *equations])
         bodies = [some, *(f"u == {x.term.text} or {some}" for x in equations if x.term and x.term.is_node)]
-        for role in (each for each in vocabulary.roles if not vocabulary.is_single(each)):
-            loop = " if ".join(["for u in w.nodes", *vocabulary.has_role("w.nodes[u]", role)])
-            yield from ((f"every_{name}", f"all({body} {loop})") for body in bodies)
+        for role in vocabulary.roles:
+            if not vocabulary.is_single(role):
+                loop = " if ".join(["for u in w.nodes", *vocabulary.has_role("w.nodes[u]", role)])
+                yield from ((f"every_{name}", f"all({body} {loop})") for body in bodies)
         for body in bodies:
-            yield from (
-                (f"quorum_of_{name}", x)
-                for x in vocabulary.format_quorums(f"{{u for u in w.nodes if {body}}}")
-            )
+            for test in vocabulary.format_quorums(f"{{u for u in w.nodes if {body}}}"):
+                yield f"quorum_of_{name}", test
 
 
-def find_witnesses(own: Analysis, witnesses: Sequence[Subject], smallest: int) -> Iterator[Alternatives]:
-    """Yield the claims about one subject. Patterns come from instances with more than the `smallest` number of nodes."""
-    table, subject = own.table, own.subject
-    matchers = [_Matcher(own, witness) for witness in witnesses if witness is not subject]
-    degenerate = {index for index, row in enumerate(table.rows) if len(row[1].nodes) == smallest}
+class WitnessFinder:
+    """Derives the claims about one subject. Patterns come from instances with more than the `smallest` number of nodes."""
 
-    def state(
-        guard: Guard, rows: Sequence[int], equations: Sequence[Equation], forms: Iterable[tuple[str, str]]
-    ) -> Alternatives:
-        needs = [text for x in equations if x.term for text in x.term.needs]
-        tested = [
-            table.rows[row] for row in sorted(rows, key=degenerate.__contains__, reverse=True)[: 2 * MAX_ROWS]
+    def __init__(self, own: Analysis, witnesses: Sequence[Subject], smallest: int) -> None:
+        self._table, self._subject, self._modes = own.table, own.subject, own.modes
+        self._matchers = [_Matcher(own, witness) for witness in witnesses if witness is not own.subject]
+        self._degenerate = {i for i, row in enumerate(own.table.rows) if len(row[1].nodes) == smallest}
+        self._guarded = defaultdict[_Matcher, dict[int, list[Equation]]](dict)
+        """The patterns that hold only under a guard. Another class of witness may cover the other rows."""
+
+    def find(self) -> Iterator[Alternatives]:
+        """Yield the claims about one class of witness, and then those about either of two."""
+        guards = [
+            (guard, _list_bits(rows & self._table.real))
+            for guard, rows in self._table.list_guards([(), *combinations(self._modes, 1)])
         ]
+        for guard, rows in sorted(guards, key=lambda each: -len(each[1])):
+            yield from self._find_under(guard, rows)
+        for first, second in permutations(self._matchers, 2):
+            yield from self._find_either(first, second)
+
+    def _find_under(self, guard: Guard, rows: Sequence[int]) -> Iterator[Alternatives]:
+        usable = [row for row in rows if row not in self._degenerate]
+        for matcher in self._matchers:
+            for pattern, equations in matcher.find(usable):
+                if not _is_informative(self._subject, matcher, equations):
+                    continue
+                forms = [(matcher.witness.name, matcher.format_some(equations))]
+                fixed = {equation.slot for equation in equations}
+                voters = [slot for slot in matcher.slots if slot.is_node and slot not in fixed]
+                for voter in voters:
+                    quorums = matcher.list_quorums(voter, equations)
+                    if voter.text != "p.to":
+                        yield evolve(self._state(guard, rows, equations, quorums), rank=Rank.PLAIN)
+                    elif self._subject.root == "node":  # the broadcast of a single node sends nothing
+                        forms += quorums
+                yield self._state(guard, rows, equations, forms)
+                if guard and _is_own(equations):
+                    self._guarded[matcher][pattern] = equations
+
+    def _find_either(self, first: _Matcher, second: _Matcher) -> Iterator[Alternatives]:
+        rows = range(len(self._table.rows))
+        usable = [row for row in rows[: 4 * MAX_ROWS] if row not in self._degenerate]
+        for pattern, equations in self._guarded[first].items():
+            for _, others in second.find([row for row in usable if not first.has(row, pattern)]):
+                name = f"{first.witness.name}_or_{second.witness.name}"
+                text = f"{first.format_some(equations)} or {second.format_some(others)}"
+                if _is_own(others):
+                    yield self._state((), rows, [*equations, *others], [(name, text)])
+
+    def _state(
+        self,
+        guard: Guard,
+        rows: Sequence[int],
+        equations: Sequence[Equation],
+        forms: Iterable[tuple[str, str]],
+    ) -> Alternatives:
+        """Return a clause for each form, which is a name and a conclusion. Small instances are tested first."""
+        table, subject = self._table, self._subject
+        needs = [text for x in equations if x.term for text in x.term.needs]
+        in_order = sorted(rows, key=lambda row: row not in self._degenerate)
+        tested = [table.rows[row] for row in in_order[: 2 * MAX_ROWS]]
 
         def holds(text: str) -> bool:
             return all(starmap(table.compile(text, needs), tested))
 
-        return Alternatives(
-            [
-                (state_clause(f"{subject.name}_has_{name}", subject.loop, guard, x, needs), partial(holds, x))
-                for name, x in forms
-            ]
-        )
-
-    guards = [
-        (guard, _list_bits(rows & table.real))
-        for guard, rows in table.list_guards([(), *combinations(own.modes, 1)])
-    ]
-    partial_patterns = defaultdict[_Matcher, dict[int, list[Equation]]](dict)
-    for guard, rows in sorted(guards, key=lambda each: -len(each[1])):
-        usable = [row for row in rows if row not in degenerate]
-        for matcher in matchers if len(usable) >= MIN_ROWS else ():
-            for pattern, equations in matcher.find(usable):
-                if not _is_telling(subject, matcher, equations):
-                    continue
-                some = [(matcher.witness.name, matcher.format_some(equations))]
-                voters = [
-                    x for x in matcher.slots if x.is_node and all(x is not each.slot for each in equations)
-                ]
-                for voter in voters:
-                    if voter.text != "p.to":
-                        yield evolve(
-                            state(guard, rows, equations, matcher.list_quorums(voter, equations)),
-                            rank=Rank.PLAIN,
-                        )
-                    elif subject.variables[0] == "n":  # the broadcast of a single node sends nothing
-                        some += matcher.list_quorums(voter, equations)
-                yield state(guard, rows, equations, some)
-                if guard and _is_own(equations):
-                    partial_patterns[matcher][pattern] = equations
-    everything = range(len(table.rows))
-    for first, second in permutations(matchers, 2):
-        for pattern, equations in partial_patterns[first].items():
-            rest = [
-                row
-                for row in everything[: 4 * MAX_ROWS]
-                if row not in degenerate and not first.has(row, pattern)
-            ]
-            for _, others in second.find(rest) if len(rest) >= MIN_ROWS else ():
-                name = f"{first.witness.name}_or_{second.witness.name}"
-                text = f"{first.format_some(equations)} or {second.format_some(others)}"
-                if _is_own(others):
-                    yield state((), everything, [*equations, *others], [(name, text)])
+        clauses = [
+            (
+                state_clause(f"{subject.name}_has_{name}", subject.loop, guard, text, needs),
+                partial(holds, text),
+            )
+            for name, text in forms
+        ]
+        return Alternatives(clauses)
 
 
 def _list_data(equations: Sequence[Equation]) -> list[Equation]:
     return [x for x in equations if x.term and not x.term.is_node]
 
 
-def _is_telling(subject: Subject, matcher: _Matcher, equations: Sequence[Equation]) -> bool:
+def _is_informative(subject: Subject, matcher: _Matcher, equations: Sequence[Equation]) -> bool:
     """False for a pattern that leaves all data open, as in "some vote was sent to this node", unless there is none."""
     has_data = any(
         not slot.is_node and slot.origin and not isinstance(slot.type, BoolType | EnumType)
         for slot in matcher.slots
     )
-    return bool(_list_data(equations)) or not has_data or (subject.variables == "n, s" and len(equations) > 1)
+    return bool(_list_data(equations)) or not has_data or (subject.is_node and len(equations) > 1)
 
 
 def _is_own(equations: Sequence[Equation]) -> bool:

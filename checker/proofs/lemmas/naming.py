@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import keyword
 import re
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from itertools import count
 
 from checker.lang.errors import snake_case
@@ -17,6 +17,12 @@ MAX_NAME_LENGTH = 60
 
 _COMPARISONS = {"==": ("is_not", "is"), "<=": ("above", "at_most")}
 _DANGLING = re.compile(r"(_(and|or|implies|excludes|is|not|no|at|at_most|at_least|above|below))+$")
+
+
+def list_numbered(stem: str) -> Iterator[str]:
+    """Yield `stem`, `stem_2`, `stem_3` and so on."""
+    yield stem
+    yield from (f"{stem}_{number}" for number in count(2))
 
 
 class Namer:
@@ -33,7 +39,7 @@ class Namer:
             stem = _DANGLING.sub("", stem[: MAX_NAME_LENGTH + 1].rpartition("_")[0])
         if not stem.isidentifier() or keyword.iskeyword(stem):
             stem = "invariant"
-        return next(name for n in count(1) if (name := stem if n == 1 else f"{stem}_{n}") not in taken)
+        return next(name for name in list_numbered(stem) if name not in taken)
 
     def _summarise(self, lemma: Lemma) -> str:
         if not lemma.literals:

@@ -175,6 +175,40 @@ def test_a_lemma_about_the_network_can_be_selected(tally):
     assert "adds_up" not in {prop.name for prop in result.properties}
 
 
+COMMANDS = """
+from dataclasses import dataclass
+from quorate import BaseNode, System, SystemState, frozen, lemma, on_request
+
+@dataclass(frozen=True)
+class Run:
+    command: str
+
+class Server(BaseNode):
+    saw_long_command: bool = False
+
+    @on_request
+    def run(self, request: Run) -> None:
+        if len(request.command) > 5:
+            self.saw_long_command = True
+
+@frozen
+class Commands(System[Server]):
+    strings: int = 2
+
+    @lemma
+    def commands_are_short(self, w: SystemState[Server]) -> bool:
+        return not any(s.saw_long_command for s in w.nodes.values())
+"""
+
+
+def test_a_proof_of_only_a_lemma_warns_of_the_values_that_it_keeps(tmp_path):
+    """The lemma holds for the two strings that the proof covers, but a running node also accepts longer ones."""
+    (tmp_path / "commands.py").write_text(COMMANDS)
+    result = prove_any_size(find(str(tmp_path / "commands.py"))(), properties=["commands_are_short"])
+    assert result["commands_are_short"].verdict.evidence is Evidence.PROVED_ANY
+    assert any("the proof keeps strings=2" in warning for warning in result.warnings)
+
+
 def test_a_false_lemma_about_the_network_is_not_proved(tmp_path):
     (tmp_path / "tally.py").write_text(TALLY.replace("p.message.total > 0", "p.message.total < 9000"))
     result = prove_any_size(find(f"{tmp_path / 'tally.py'}:WithSum")(), properties=["reports_are_positive"])
