@@ -151,12 +151,13 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     if first is not None and not search.found and not search.failures:
         return first.result()
     second = _prove_with(search, request, session, claims, free)
-    is_worse = (
+    if (
         first is not None
         and not _has_violation(second.small)
         and len(second.undecided) > len(first.undecided)
-    )
-    return (first if first and is_worse else second).result()  # it is worse if time ran out
+    ):
+        return first.result()  # time ran out in the second attempt
+    return second.result()
 
 
 def derives_lemmas(request: ProofRequest) -> bool:
@@ -177,10 +178,8 @@ def _prove_node_classes(
     """Prove with derived lemmas and without any circuit. Also return whether another attempt would be pointless."""
     former = _list_former_lemmas(request)
     kept = tuple(lemma for lemma in request.declaration.lemmas if lemma.name not in former)
-    request, claims = (
-        evolve(request, declaration=evolve(request.declaration, lemmas=kept)),
-        claims.copy(former),
-    )
+    request = evolve(request, declaration=evolve(request.declaration, lemmas=kept))
+    claims = claims.copy(former)
     adviser = NodeAdviser(request.declaration, claims, _goals(request), session)
     attempt = evolve(
         _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True), adviser=adviser
@@ -194,9 +193,8 @@ def _prove_node_classes(
 
 
 def _goals(request: ProofRequest) -> list[str]:
-    return [prop.name for prop in request.selected if prop.kind != "sometimes"] + (
-        [DEADLOCK] if request.deadlock else []
-    )
+    goals = [prop.name for prop in request.selected if prop.kind != "sometimes"]
+    return [*goals, DEADLOCK] if request.deadlock else goals
 
 
 def _find_early_violation(request: ProofRequest, session: Session, free: FreeConstants) -> Result | None:
@@ -337,7 +335,7 @@ class _AnySize:
             list(dict.fromkeys(everything)) if self.attempt.is_too_large else self.attempt.invariant
         )
         goals = [name for name in _goals(self.request) if name in names]
-        guesses = {**self.attempt.rests_on, **self.attempt.lemmas.cores}
+        guesses = {**self.attempt.cores, **self.attempt.lemmas.cores}
         efforts = (QUICK,) if self.adviser is not None and self.adviser.is_draft else (FIRST, MORE)
         inductor = InductionProver(self.claims, self.session, efforts, guesses, self.adviser)
         induction = inductor.find_inductive_subset(names, [*goals, WELL_DEFINED])
@@ -367,7 +365,8 @@ class _AnySize:
         if undecided and not self.free.names and (searched := self._search_only_instance()) is not None:
             return searched
         tried: list[tuple[int, Result | None]] = []
-        for instance in self._instances() if is_open and not self.session.out_of_budget() else ():
+        instances = self._instances() if is_open and not self.session.out_of_budget() else ()
+        for instance in instances:
             other = self._prove_instance(instance.declaration, undecided)
             if other is not None and _has_violation(other):
                 return other
@@ -519,11 +518,7 @@ class _AnySize:
                     f"`{prop.name}` is proved for any size, but at this size it is {prop.verdict}"
                 )
             others = sum(name in self.claims.pre_state and name != prop.name for name in induction.invariant)
-            evidence = (
-                f"inductive together with {others} other{'s' if others != 1 else ''}"
-                if others
-                else "inductive"
-            )
+            evidence = f"inductive together with {counted(others, 'other')}" if others else "inductive"
             if induction.bounds or prop.name in self.free.bounded_lemmas:
                 evidence = f"{evidence}; for states within the bounds only"
             return evolve(prop, verdict=Verdict(Evidence.PROVED_ANY), evidence=evidence)
@@ -588,12 +583,13 @@ class _AnySize:
         title = f"{request.spec}, for any {', '.join(self.free.names)}"
         if request.recheck and induction.proofs:
             self.session.begin("asking cvc5")
-            limit, stopped = (
-                self.session.query_timeout_s or RECHECK_S,
-                lambda: bool(self.session.out_of_budget()),
-            )
             return recheck_conditions(
-                induction.proofs, signature, folder, title, timeout_s=limit, stopped=stopped
+                induction.proofs,
+                signature,
+                folder,
+                title,
+                timeout_s=self.session.query_timeout_s or RECHECK_S,
+                stopped=lambda: bool(self.session.out_of_budget()),
             )
         if folder is not None:
             write_conditions(induction.proofs, signature, folder, title)
@@ -605,12 +601,10 @@ class _AnySize:
     ) -> tuple[str, ...]:
         if not obligation.solvers:
             return ()
-        agrees = (
-            second is not None
-            and obligation.outcome == "proved"
-            and (obligation.conjunct, obligation.action) in second[1]
-        )
-        return (first, second[0].solver) if agrees and second is not None else (first,)
+        if second is None or obligation.outcome != "proved":
+            return (first,)
+        summary, confirmed = second
+        return (first, summary.solver) if (obligation.conjunct, obligation.action) in confirmed else (first,)
 
     def _list_found(self, induction: InductionResult) -> list[FoundLemma]:
         assert self.small.proof is not None

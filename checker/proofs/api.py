@@ -1,4 +1,4 @@
-"""Runs a proof from start to finish: compiles the model, runs the prover, and builds the `Result`."""
+"""Runs a proof for one size: compiles the model, runs the prover, and builds the `Result`."""
 
 from __future__ import annotations
 
@@ -206,7 +206,8 @@ def _annotate_solvers(attempt: Attempt, first: str, second: RecheckResults | Non
     """
     confirmed: dict[tuple[str, str], bool] = {}
     depths: list[tuple[list[str], bool]] = []
-    for query, answer in () if second is None else second.answers:
+    answers = () if second is None else second.answers
+    for query, answer in answers:
         key, agrees = (query.conjunct, query.action), answer.status == "unsat"
         confirmed[key] = confirmed.get(key, True) and agrees
         if query.action.startswith(AT_DEPTH):
@@ -315,17 +316,10 @@ def _result(
         candidates=attempt.lemmas.tried,
         cut=attempt.lemmas.stopped,
     )
-    return Result(
-        spec=request.spec,
-        constants=tuple((constant.name, constant.value) for constant in declaration.constants),
-        engine="z3",
-        mode="prove",
+    return evolve(
+        blank_result(request, session),
         verdict=overall(results),
-        states=None,
-        seconds=session.seconds,
         properties=results,
-        actions=(),
-        bounds_reached=(),
         stopped=attempt.stopped or None,
         notes=(*warnings, *_notes(request, attempt, second)),
         warnings=warnings,

@@ -106,6 +106,7 @@ def _find_unsafe_values(declaration: Declaration, lowering: Lowering, unit: Unit
                 yield at
     from checker.engine.coroutine_replay.coverage import find_unreplayed  # most models never need asyncio
 
-    yield from (
-        find_unreplayed(declaration, lowering.discarded) if can_replay(declaration) else lowering.discarded
-    )
+    if can_replay(declaration):
+        yield from find_unreplayed(declaration, lowering.discarded)
+    else:
+        yield from lowering.discarded

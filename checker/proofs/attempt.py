@@ -12,6 +12,7 @@ from typing import Literal
 from attrs import define, evolve, field, frozen
 
 from checker.engine.search.system import OutOfBudget
+from checker.lang.errors import counted
 from checker.proofs.bounded import BoundedResult
 from checker.proofs.lemmas.formatting import Candidate
 from checker.proofs.session import Conditions
@@ -91,7 +92,7 @@ class LemmaSearch:
     is_narrowed: bool = False
     """True if the search replaced guessed types by narrower ones."""
     cores: Mapping[tuple[str, str], frozenset[str]] = field(factory=dict)
-    """Like `Attempt.rests_on`, for the largest instance of a search for any size."""
+    """Like `Attempt.cores`, for the largest instance of a search for any size."""
     idle: tuple[str, ...] = ()
     """Like `Attempt.idle`, for the same instance."""
 
@@ -114,7 +115,7 @@ class Attempt:
     bounds: tuple[str, ...] = ()
     conditions: list[Conditions] = field(factory=list)
     stopped: str = ""
-    rests_on: dict[tuple[str, str], frozenset[str]] = field(factory=dict)
+    cores: dict[tuple[str, str], frozenset[str]] = field(factory=dict)
     """Maps each (conjunct, action) obligation to the conjuncts that its proof assumes."""
     idle: tuple[str, ...] = ()
     """The actions that are disabled in every state of the invariant."""
@@ -167,7 +168,7 @@ def _use_real_trace(failure: InductionFailure, violated: PropertyResult) -> Indu
     previous = [evolve(step, action=None, arguments=(), event=None, types=()) for step in steps[-2:-1]]
     last = evolve(violated.trace, kind=failure.trace.kind, steps=(*previous, steps[-1]), beside=None)
     headline = "The lemma is false" if violated.kind == "lemma" else "A real bug"
-    length = len(steps) - 1
+    length = counted(len(steps) - 1, "step")
     return evolve(
         failure,
         action=steps[-1].action or "",
@@ -176,5 +177,5 @@ def _use_real_trace(failure: InductionFailure, violated: PropertyResult) -> Indu
         reachable=True,
         minimal=False,
         resists_search=False,
-        explanation=f"{headline}: a behaviour of {length} step{'s' if length != 1 else ''} from an initial state ends with this step",
+        explanation=f"{headline}: a behaviour of {length} from an initial state ends with this step",
     )

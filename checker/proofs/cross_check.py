@@ -88,9 +88,9 @@ def cross_check(
                 ) from error
             error.add(f"This happens with {constants}, and a proof for any size includes these constants.")
             raise
-        for violated in result.violated:
+        if result.violated:
             raise InternalError(
-                f"`{violated.name}` is proved for any size, but a search with {constants} violates it"
+                f"`{result.violated[0].name}` is proved for any size, but a search with {constants} violates it"
             )
         if result.states is not None:
             checks.append(CrossCheck(constants, result.states.distinct, result.stopped is None))

@@ -30,7 +30,9 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
     )
     if proof is None or result.violated or not is_general:
         return
-    for power in () if (lowering := lowering_of(model)) is None else lowering.powers:
+    lowering = lowering_of(model)
+    powers = () if lowering is None else lowering.powers
+    for power in powers:
         text = f"the proof assumes that the power at {format_place(power)} fits in a float, which an exponent over 1,000 may not."
         yield Diagnostic(WarningCode.CLAIM_NOT_PROVED, text, power)
     kinds = {kind for _, _, kind in getattr(model, SAMPLED, ())}

@@ -44,9 +44,11 @@ def find_larger_violation(
 
     Errors in the spec are left to the proof.
     """
+    if not names:
+        return None
     budget = Budget(max_states=PROOF_STATES, python_states=PROOF_PYTHON_STATES)
     options = evolve(options, budget=budget, keep_going=False, temporal=False)
-    for instance in follow(list_further((), _list_sizes(declaration), {})) if names else ():
+    for instance in follow(list_further((), _list_sizes(declaration), {})):
         if session.out_of_budget():
             break
         if len(instance.limits) > 1 and not _is_meant(declaration.model, instance.limits):

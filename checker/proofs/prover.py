@@ -37,6 +37,7 @@ from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import Declaration, Property
+from checker.lang.errors import counted
 from checker.proofs.attempt import (
     ADVICE_S,
     ADVICE_SHARE,
@@ -148,10 +149,9 @@ class Prover:
         if plan.infers_lemmas and self._undecided_goals() and not self._ends_at_violation():
             self._infer_lemmas()
         self._prefer_failures(self.attempt.lemmas.failures)
-        for failure in (
-            each for each in self.attempt.failures if each.conjunct in self.missing and not each.reachable
-        ):
-            self.session.announce(failure)
+        for failure in self.attempt.failures:
+            if failure.conjunct in self.missing and not failure.reachable:
+                self.session.announce(failure)
         if self.missing or self.reachable or (needs_lemmas and self.attempt.failures):
             self._search_reachable()
         if self._ends_at_violation():
@@ -255,7 +255,7 @@ class Prover:
         helpers = len(
             [name for name in outcome.invariant if name in theory.invariants and name not in self.goals]
         )
-        with_help = f" together with {helpers} other{'s' if helpers != 1 else ''}" if helpers else ""
+        with_help = f" together with {counted(helpers, 'other')}" if helpers else ""
         how = f"inductive{with_help}" if k == 1 else f"inductive over {k} states in a row{with_help}"
         if bounds:
             how = f"{how}; for states within the bounds only"
@@ -265,7 +265,7 @@ class Prover:
             prover.find_disabled_actions(outcome.invariant) if proved and not attempt.warnings else ()
         )
         attempt.invariant = tuple(outcome.invariant)
-        attempt.rests_on = prover.unsat_cores()
+        attempt.cores = prover.unsat_cores()
         attempt.failures = [
             failure for failure in attempt.failures if failure.conjunct not in outcome.invariant
         ]

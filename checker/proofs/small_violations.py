@@ -26,7 +26,8 @@ def find_shallow_violation(
     if is_abstraction(declaration.model):  # random walks have tested the abstraction
         return None
     session.begin("searching small instances")
-    for instance in (small.declaration for small in small_instances(declaration, free)):
+    for small in small_instances(declaration, free):
+        instance = small.declaration
         known = {DEADLOCK, *(prop.name for prop in instance.properties)}
         names = [name for name in goals if name in known]
         if not names or session.out_of_budget():

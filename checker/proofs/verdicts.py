@@ -16,7 +16,7 @@ from attrs import evolve, frozen
 from checker.checking.verdicts import STRENGTH, build_result
 from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import Declaration, Property
-from checker.lang.errors import InternalError
+from checker.lang.errors import InternalError, counted
 from checker.proofs.attempt import Attempt
 from checker.result.diagnostics import Diagnostic, StopReason
 from checker.result.exploration import Exploration, Violation
@@ -95,8 +95,7 @@ class Verdicts:
     def _violation_from(self, failure: InductionFailure) -> PropertyResult:
         """Convert a counterexample to induction that starts in an initial state into a violation."""
         blank = self._unknown_result(failure.conjunct)
-        steps = len(failure.trace.steps) - 1
-        evidence = f"a counterexample of {steps} step{'s' if steps != 1 else ''}"
+        evidence = f"a counterexample of {counted(len(failure.trace.steps) - 1, 'step')}"
         trace = evolve(failure.trace, kind="counterexample")
         return evolve(
             blank, verdict=Verdict(Evidence.VIOLATED), evidence=evidence, why=failure.why, trace=trace

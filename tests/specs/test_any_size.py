@@ -74,7 +74,7 @@ def prepare_proof(spec: str) -> tuple[Claims, dict[tuple[str, str], frozenset[st
     claims, _ = claims_of(request)
     _, attempt = attempt_proof(request, Session())
     names = tuple(conjunct for conjunct in attempt.invariant if conjunct not in claims.unsupported)
-    return claims, attempt.rests_on, names
+    return claims, attempt.cores, names
 
 
 def goals_of(claims: Claims, names: tuple[str, ...]) -> list[str]:

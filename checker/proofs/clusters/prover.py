@@ -98,9 +98,8 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
             return general
     except SpecError as refusal:  # an error in the spec is raised again below
         problem = refusal.problem
-        text = f"no lemmas were derived, because {problem.what}" + (
-            f" ({problem.at})." if problem.at else "."
-        )
+        where = f" ({problem.at})" if problem.at else ""
+        text = f"no lemmas were derived, because {problem.what}{where}."
         notes = [Diagnostic(NoteCode.LEMMA_SEARCH_INCOMPLETE, text, problem.at)] if is_derived else []
     with session.time_limit(ONE_SIZE_S if is_derived and not session.timeout_s else None, "proving one size"):
         result = _prove_one_size(request, session)
@@ -156,8 +155,10 @@ def _prove_with_negatives(request: ProofRequest, session: Session) -> Result | N
         result = _ClusterProver(
             evolve(request, declaration=declare_like(model, own)), session, any_size=True
         ).run()
-    if result.violated or not result.holds:
-        return result if result.violated else None
+    if result.violated:
+        return result
+    if not result.holds:
+        return None
     assert result.proof is not None
     free = [SMALLEST_INT] if SAMPLE_CONSTANTS[int] in result.proof.any_bound else []
     proof = evolve(result.proof, any_bound=(*free, *result.proof.any_bound))

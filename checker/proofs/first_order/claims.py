@@ -130,8 +130,10 @@ class Claims:
 
     def _applies(self, name: str, successor: Record) -> Formula:
         """Return the condition under which a conjunct is claimed. A lemma may fail once a counter has overflowed."""
+        if self.predicates[name].kind != "lemma":
+            return TRUE
         m, conditions = self.model.machine, []
-        for field, type_ in self.model.program.state.fields if self.predicates[name].kind == "lemma" else ():
+        for field, type_ in self.model.program.state.fields:
             if isinstance(type_, IntType) and successor[field] is not self.model.state[field]:
                 with suppress(Unsupported):
                     conditions.append(within(m, type_, successor[field], m.free.unread))

@@ -25,7 +25,7 @@ from functools import cache, partial
 from itertools import chain
 from typing import Protocol
 
-from attrs import define, field
+from attrs import define, field, frozen
 
 from checker.engine.search.behaviour import gc_paused
 from checker.engine.search.search import DEADLOCK
@@ -89,6 +89,14 @@ class InductionResult:
             *(proof for name, proofs in self.derived.items() if name in self.invariant for proof in proofs),
             *inductive,
         ]
+
+
+@frozen
+class _Schedule:
+    """The solver attempts at each case of a claim, and the `longer` ones with fewer hypotheses if those fail."""
+
+    efforts: Sequence[Effort]
+    longer: Sequence[Effort] = ()
 
 
 class Adviser(Protocol):
@@ -226,26 +234,34 @@ class InductionProver:
     def _check_conjunct(self, result: InductionResult, name: str) -> None:
         """Prove that the other conjuncts imply a conjunct, or else that it is inductive."""
         started, failure = self.session.seconds, None
-        for efforts in self._escalate(result, name):
+        for schedule in self._escalate(result, name):
             if name in result.derived and not self._is_still_valid(result, result.derived[name]):
                 del result.derived[name]
                 result.tried.discard(name)
             if name not in result.derived and name not in result.tried and self._may_be_derived(name):
                 result.tried.add(name)
                 self._try_to_derive(result, name)
-            if name in result.derived or (failure := self._prove_inductive(result, name, efforts)) is None:
+            if name in result.derived:
+                return
+            failure = self._prove_inductive(result, name, schedule)
+            if failure is None:
                 return
         assert failure is not None
         self._give_up(result, name, *failure, self.session.seconds - started)
 
-    def _escalate(self, result: InductionResult, name: str) -> Iterator[Sequence[Effort]]:
+    def _escalate(self, result: InductionResult, name: str) -> Iterator[_Schedule]:
         """Yield the schedule of each attempt at a conjunct, and consult the adviser after one has failed."""
         adviser, session = self._adviser, self.session
         if adviser is None:
-            yield self._current_efforts
+            yield _Schedule(self._current_efforts)
             return
-        is_unaided = not (adviser.is_draft or self._optional)  # the spec's own lemmas may well be enough
-        yield OPTIONAL if name in self._optional else UNAIDED if is_unaided else BRIEF
+        brief = _Schedule(BRIEF, longer=() if adviser.is_draft else UNAIDED)
+        if name in self._optional:
+            yield _Schedule(OPTIONAL, longer=QUICK)
+        elif adviser.is_draft or self._optional:
+            yield brief
+        else:  # the spec's own lemmas may well be enough
+            yield _Schedule(UNAIDED)
         with suppress(OutOfBudget):
             session.poll()
             if name in self._optional:
@@ -254,10 +270,10 @@ class InductionProver:
             while lemmas := session.call_aside(adviser.derive):
                 result.invariant += lemmas
                 result.tried.clear()
-                yield BRIEF
+                yield brief
             is_refuted = session.call_aside(partial(adviser.refute, name, result.invariant))
             if not is_refuted:
-                yield self._current_efforts
+                yield _Schedule(self._current_efforts)
 
     @staticmethod
     def _is_still_valid(result: InductionResult, proved: Iterable[ClaimProof]) -> bool:
@@ -302,17 +318,18 @@ class InductionProver:
     # -- one conjunct --
 
     def _prove_inductive(
-        self, result: InductionResult, name: str, efforts: Sequence[Effort]
+        self, result: InductionResult, name: str, schedule: _Schedule
     ) -> tuple[str, str] | None:
         """Prove the claims of a conjunct that lack a valid proof. Return the first action that fails, and why."""
         useful = {name}
         for action in self._list_actions(name):
             if (name, action) in result.proved and self._is_still_valid(result, result.proved[name, action]):
                 continue
-            (claims, reason), proved = self._encode_claims(name, action), []
+            claims, reason = self._encode_claims(name, action)
+            proved = []
             guess = self.guesses.get((name, action))
             with closing(
-                self._prove_claims(result, claims, useful if guess is None else guess, efforts)
+                self._prove_claims(result, claims, useful if guess is None else guess, schedule)
             ) as answers:
                 for answer in answers:
                     if isinstance(answer, str):
@@ -328,7 +345,7 @@ class InductionProver:
         return None
 
     def _prove_claims(
-        self, result: InductionResult, claims: Iterable[Claim], guess: Set[str], efforts: Sequence[Effort]
+        self, result: InductionResult, claims: Iterable[Claim], guess: Set[str], schedule: _Schedule
     ) -> Generator[ClaimProof | str, None, None]:
         """Yield proofs that cover the claims, or the reason for a failure. A claim is split only after it has failed.
 
@@ -346,8 +363,8 @@ class InductionProver:
                     unproved.append(claim)
             conditions = (self._conditions(result, claim, guess=guess | self._needed) for claim in unproved)
             if is_whole and not self._optional:
-                conditions = (each[:1] + each[1:][-1:] for each in conditions)
-            with closing(self._prove_each(conditions, WHOLE if is_whole else efforts)) as answers:
+                conditions = (each if len(each) < 2 else [each[0], each[-1]] for each in conditions)
+            with closing(self._prove_each(conditions, WHOLE if is_whole else schedule.efforts)) as answers:
                 yield from zip(unproved, answers, strict=True)
 
         for claim, answer in prove(claims, is_whole=True):
@@ -357,25 +374,21 @@ class InductionProver:
             if claim not in self._cases:
                 self._cases[claim] = claim.split()
             for case, outcome in prove(self._cases[claim], is_whole=False):
-                if isinstance(outcome, str) and efforts in (OPTIONAL, BRIEF):
-                    yield self._try_harder(result, case, guess) or outcome
+                if isinstance(outcome, str) and schedule.longer:
+                    yield self._try_harder(result, case, guess, schedule.longer) or outcome
                 else:
                     yield outcome
 
-    def _try_harder(self, result: InductionResult, claim: Claim, guess: Set[str]) -> ClaimProof | None:
+    def _try_harder(
+        self, result: InductionResult, claim: Claim, guess: Set[str], efforts: Sequence[Effort]
+    ) -> ClaimProof | None:
         """Make longer attempts without the derived lemmas that nothing has needed. A claim may be hard, yet need little."""
-        assert self._adviser is not None
-        efforts: Sequence[Effort]
+        conditions = self._conditions(result, claim, guess=guess)
         if claim.conjunct in self._optional:
-            conditions, efforts = self._conditions(result, claim, guess=guess)[:1], QUICK
-        elif self._adviser.is_draft:
-            return None
+            conditions = conditions[:1]
         else:
             unused = self._optional.keys() - self._needed
-            conditions = [
-                x for x in self._conditions(result, claim, guess=guess) if unused.isdisjoint(x.assumed)
-            ]
-            efforts = UNAIDED
+            conditions = [each for each in conditions if unused.isdisjoint(each.assumed)]
         (answer,) = self._prove_each([conditions], efforts)
         return answer if isinstance(answer, ClaimProof) else None
 
@@ -383,9 +396,8 @@ class InductionProver:
         """Try to do without each unexpected hypothesis of a proof. It would need a proof too, and may have none."""
         if proof is self._proofs.get(proof.condition.claim):
             return proof
-        for name in reversed(
-            [x for x in proof.condition.assumed if x not in expected and x not in self._needed]
-        ):
+        unexpected = [x for x in proof.condition.assumed if x not in expected and x not in self._needed]
+        for name in reversed(unexpected):
             if name in proof.condition.assumed:
                 weaker = proof.condition.restrict_to(frozenset(proof.condition.assumed) - {name})
                 (answer,) = self._prove_each([[weaker]], [Effort(proof.encoding, SHORT)])
@@ -484,7 +496,7 @@ class InductionProver:
                 groups.setdefault(f"`{self.session.title(action)}` may leave {bound}", []).append(claim)
 
         def may_fail(claims: Sequence[Claim]) -> bool:
-            with closing(self._prove_claims(result, claims, set(), QUICK)) as answers:
+            with closing(self._prove_claims(result, claims, set(), _Schedule(QUICK))) as answers:
                 return any(isinstance(answer, str) for answer in answers)
 
         result.bounds = tuple(text for text, claims in groups.items() if may_fail(claims))

@@ -297,7 +297,8 @@ def _min_or_max(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
         m.fail(neg(non_empty))
     is_default = equal(m, default, number(PROBE)) if isinstance(default, Number) else TRUE
     best: list[Value] = []
-    for _ in node.body.type.items if isinstance(node.body.type, TupleType) else [node.body.type]:
+    width = len(node.body.type.items) if isinstance(node.body.type, TupleType) else 1
+    for _ in range(width):
         is_value = []
         for binding, parts in candidates:
             ties = [equal(m, as_number(m, a), b) for a, b in zip(parts, [*best, number(PROBE)], strict=False)]
@@ -342,17 +343,18 @@ def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
         return by_cases(m, partial(_iterate, m, node, env, initial), m.value(node.domain, env))
 
 
+def _bind_loop(node: nodes.Fold, env: Environment, accumulators: Items, item: Value) -> Environment:
+    """Return the environment of a loop's body."""
+    return {**env, **dict(zip(node.accumulators, accumulators.items, strict=True)), node.name: item}
+
+
 def _iterate(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Items, domain: Value) -> Items:
     """Unroll a loop. Where an unknown number of iterations change an accumulator, evaluate its summary."""
     if isinstance(domain, CollectionValue) and domain.segments:
         return reduce(partial(_iterate, m, node, env), domain.segments, accumulators)
     running: Formula = TRUE
     for item in generators_of(m, domain):
-        scope = {
-            **env,
-            **dict(zip(node.accumulators, accumulators.items, strict=True)),
-            node.name: item.value,
-        }
+        scope = _bind_loop(node, env, accumulators, item.value)
         if node.until is not None:
             running = neg(m.truth_under(TRUE, node.until, scope))
         after = m.value_under(conj((running, item.condition)), node.body, scope, item.variables)
@@ -391,11 +393,7 @@ def _require_no_change(
     If no iteration changes the first values of the accumulators, they are the result. Otherwise the loop counts as stuck.
     """
     for item in generators_of(m, domain):
-        scope = {
-            **env,
-            **dict(zip(node.accumulators, accumulators.items, strict=True)),
-            node.name: item.value,
-        }
+        scope = _bind_loop(node, env, accumulators, item.value)
         after = m.value_under(item.condition, node.body, scope, item.variables)
         if after is not None:
             m.fail(exists(item.variables, conj((item.condition, neg(equal(m, after, accumulators))))))

@@ -138,11 +138,9 @@ class Quantified(Formula):
     body: Formula
 
     def __attrs_post_init__(self) -> None:
-        self.free, self.height, self.negation = (
-            self.body.free.difference(self.variables),
-            self.body.height + 1,
-            None,
-        )
+        self.free = self.body.free.difference(self.variables)
+        self.height = self.body.height + 1
+        self.negation = None
 
 
 def _free(parts: Sequence[Term | Formula]) -> frozenset[Variable]:

@@ -44,7 +44,6 @@ class RefinementFormulas:
     def __init__(self, declaration: Declaration, refinement: Refinement, model: FormulaModel) -> None:
         self.name = refinement.name
         self._refinement = refinement
-        self._declaration = declaration
         self._model = model
         self._abstract = abstract_of(declaration, refinement)
         self._free = self._shared_constants(free_constants(self._abstract), model.machine.free)

@@ -38,11 +38,12 @@ MAX_FOREIGN: tuple[Mapping[Rank, float], ...] = (
 def select_related(assumed: Hypotheses, claim: Formula, ranks: Mapping[str, Rank]) -> Iterator[Hypotheses]:
     """Yield growing subsets of the hypotheses, and then all of them. Those without a rank are in each subset."""
     known = _state_symbols(claim)
+    foreign = {name: len(_state_symbols(assumed[name]) - known) for name in assumed.keys() & ranks.keys()}
     for limits in MAX_FOREIGN:
         yield {
             name: formula
             for name, formula in assumed.items()
-            if name not in ranks or len(_state_symbols(formula) - known) <= limits.get(ranks[name], -1)
+            if name not in ranks or foreign[name] <= limits.get(ranks[name], -1)
         }
     yield assumed
 
@@ -64,5 +65,6 @@ def alternation_depth(formula: Formula, universal: bool = True) -> int:
     if isinstance(formula, Junction):
         return max((alternation_depth(part, universal) for part in formula.parts), default=0)
     if isinstance(formula, Quantified):
-        return (formula.every != universal) + alternation_depth(formula.body, formula.every)
+        depth = alternation_depth(formula.body, formula.every)
+        return depth if formula.every == universal else depth + 1
     return 0

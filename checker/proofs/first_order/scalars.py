@@ -222,9 +222,13 @@ def _fold_constants(operator: str, left: int, right: int) -> int:
             return left - right
         case "*":
             return left * right
-    if (operator in ("//", "%") and right == 0) or (operator == "**" and right < 0):
-        raise AlwaysStuck
-    return left // right if operator == "//" else left % right if operator == "%" else int(left**right)
+        case "//" if right != 0:
+            return left // right
+        case "%" if right != 0:
+            return left % right
+        case "**" if right >= 0:
+            return int(left**right)
+    raise AlwaysStuck
 
 
 def _extreme(m: Evaluator, node: nodes.Extreme, env: Environment) -> Value:

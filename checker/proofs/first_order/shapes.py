@@ -320,12 +320,15 @@ def require_keys(m: Evaluator, type_: FiniteType, value: Value) -> None:
     A missing key is an error in the spec, so it cannot be treated as an exceeded bound.
     """
     for option in type_.options if isinstance(type_, UnionType) else (type_,):
-        for _, inner in cases_with_tag(value, tag_of(option)) if contains(option, MapType) else ():
+        if not contains(option, MapType):
+            continue
+        for _, inner in cases_with_tag(value, tag_of(option)):
             match option, inner:
                 case MapType(), Table():
                     require_same_keys(m, option.key, inner.key)
-                    for generator in every(m, option.key) if contains(option.value, MapType) else ():
-                        require_keys(m, option.value, inner.at(generator.value))
+                    if contains(option.value, MapType):
+                        for generator in every(m, option.key):
+                            require_keys(m, option.value, inner.at(generator.value))
                 case RecordType(fields=fields), Record():
                     for name, part in fields:
                         require_keys(m, part, inner[name])

@@ -43,10 +43,11 @@ def add_shifted_copies(formula: Formula) -> Formula:
     if not formula.every:
         return exists(variables, add_shifted_copies(body))
     triggered = {argument for premise in premises(body) for argument in premise.arguments}
+    untriggered = [variable for variable in variables if variable not in triggered]
     shifts: dict[tuple[Variable, Term], None] = {}
     for position in _positions(body):
         coefficients, _ = expand([(1, position)])
-        for variable in (x for x in variables if x not in triggered):
+        for variable in untriggered:
             offset = linear([(1, position), (-1, variable)])
             if (
                 position != variable

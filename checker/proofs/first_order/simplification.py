@@ -88,8 +88,10 @@ def assume_atoms(formula: Formula, known: frozenset[Formula]) -> Formula:
     @cache  # a formula may share its parts, and be exponentially larger as a tree
     def visit(part: Formula) -> Formula:
         match part:
+            case Atom() if part in known:
+                return TRUE
             case Atom():
-                return TRUE if part in known else FALSE if neg(part) in known else part
+                return FALSE if neg(part) in known else part
             case Junction(every=every):
                 simplified = tuple(map(visit, part.parts))
                 return part if simplified == part.parts else (conj if every else disj)(simplified)

@@ -82,7 +82,8 @@ def format_smtlib(
     names = names or Names()
     names.used = {}
     lines = [f"; {line}" for line in comments]
-    lines += ["(set-info :status unsat)"] if lines else []
+    if comments:
+        lines.append("(set-info :status unsat)")
     lines.append("(set-logic ALL)" if names.has_arithmetic else "(set-logic UF)")
     assertions = [f"(=> |{ASSUMED}{name}| {names.format(entry)})" for name, entry in named.items()]
     assertions += [names.format(formula) for formula in others]

@@ -124,11 +124,12 @@ def sum_axioms(sums: Sequence[Sum], sizes: Mapping[Sort, Term]) -> Iterator[Form
         if len(sorts) != 1 or (size := sizes.get(sorts[0])) is None:
             continue
         counts = [part for part in group if part.is_count]
+        thirds = counts if len(counts) <= MAX_FOR_TRIPLES else []
         for part in group:
             yield from _Combination([part], [1], size).axioms()
         for pair in combinations_with_replacement(counts, 2):  # large sets intersect,
             yield _Combination(pair, [1, 1], size).sign_axiom(-1)
-            for third in counts if len(counts) <= MAX_FOR_TRIPLES else ():  # even outside a small one
+            for third in thirds:  # even outside a small one
                 if third not in pair:
                     yield _Combination([*pair, third], [1, 1, -1], size).sign_axiom(-1)
 

@@ -136,8 +136,11 @@ class FormulaModel:
                 for extended in self._bind_choice(transition, choice, path, scope)
             ]
         steps = []
-        for path, outcome in (x for choice in paths for x in self._outcomes(transition.body, *choice)):
-            for condition, successor in () if outcome is None else options(outcome):
+        outcomes = (x for choice in paths for x in self._outcomes(transition.body, *choice))
+        for path, outcome in outcomes:
+            if outcome is None:
+                continue
+            for condition, successor in options(outcome):
                 taken = conj((path, condition))
                 if taken != FALSE and not isinstance(successor, NoneValue):
                     require_keys(m, self.program.state, successor)

@@ -11,7 +11,7 @@ import builtins
 import time
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import islice
+from itertools import chain, islice
 from typing import Any, cast
 
 import attrs
@@ -98,7 +98,7 @@ def _require_checked_expressions(declaration: Declaration) -> None:
 def _require_written_keys(program: Program) -> None:
     """Raise SpecError if a set or a total map ranges over a guessed type, which would make it infinite."""
     bodies = [*root_expressions(program), *(function.body for function in program.functions)]
-    for node in (node for body in bodies for node in iter_subexpressions(body)):
+    for node in chain.from_iterable(map(iter_subexpressions, bodies)):
         is_total = isinstance(node.type, MapType) and not is_partial(node.type)
         keys = direct_parts(node.type)[:1] if is_total or isinstance(node, Every) else ()
         if any(

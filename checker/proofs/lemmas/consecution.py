@@ -173,7 +173,9 @@ class Consecution(ExitStack):
         return list(map(self.circuit.all, orbits.values()))
 
     def _find_initial_violation(self, conjunct: Conjunct) -> Counterexample | None:
-        for update in self.transitions.initialisers if self.is_predicate(conjunct) else ():
+        if not self.is_predicate(conjunct):
+            return None
+        for update in self.transitions.initialisers:
             answer = self._solve(INITIAL, [update.taken, -update.after(self.hypothesis(conjunct))])
             if answer.status == "sat":
                 return Counterexample(conjunct, INITIAL, update, answer.assignment)

@@ -185,7 +185,8 @@ class Learner:
             if a[0] == b[0]
         ]
         variables, sampled = tuple(names.values()), []
-        for positions in grounder.assignments(variables) if relations else ():
+        assignments = grounder.assignments(variables) if relations else ()
+        for positions in assignments:
             renaming = {point: (point[0], at) for point, at in zip(names, positions, strict=True)}
             renamed = [table.rename(atom, renaming) for atom in cube]
             if any(block.satisfying(renamed, values) for block in table.blocks):
@@ -197,7 +198,8 @@ def _weaken(relations: list[Relation], excluded: Sequence[Mapping[Term, int]]) -
     """Drop or weaken relations for as long as none of the excluded assignments satisfies them all."""
     for relation in list(relations):
         rest = [other for other in relations if other != relation]
-        for weaker in [rest, [*rest, evolve(relation, sign="<=")]] if relation.sign == "<" else [rest]:
+        weakenings = [rest, [*rest, evolve(relation, sign="<=")]] if relation.sign == "<" else [rest]
+        for weaker in weakenings:
             if not any(all(each.holds(values) for each in weaker) for values in excluded):
                 relations = weaker
                 break

@@ -239,7 +239,9 @@ class LemmaFinder(ExitStack):
                 larger := self._resize(free, {**values, name: value})
             ):
                 yield larger
-        for variant in range(1, QUORUM_VARIANTS) if free.quorums else ():
+        if not free.quorums:
+            return
+        for variant in range(1, QUORUM_VARIANTS):
             if other := self._resize(free, values, variant):
                 yield other
 
@@ -257,7 +259,8 @@ class LemmaFinder(ExitStack):
     ) -> Learner | None:
         with suppress(QuorateError, TooLarge):
             admissible = with_each_quorum(self._base.instance.declaration, free, constants)
-            for declaration in islice(admissible, variant, None):
+            declaration = next(islice(admissible, variant, None), None)
+            if declaration is not None:
                 program = compile_model(declaration)
                 own = self._base.instance.declaration.refinements
                 if any(each.name in self._selected for each in own):
@@ -290,7 +293,8 @@ class LemmaFinder(ExitStack):
         candidates, names = [], {}
         implicit = instance.implicit_lemmas() if goals else []
         implicit = [each for each in implicit if each not in self._best.lemmas]
-        for lemma in merge(self._best.lemmas) + implicit if goals else ():
+        lemmas = merge(self._best.lemmas) + implicit if goals else []
+        for lemma in lemmas:
             with suppress(Untranslatable):
                 if formula := anchor(lemma):
                     candidate = candidate_of(namer.name(lemma, taken), formula, scope, translator)

@@ -48,7 +48,7 @@ class Separator:
     """Separates one state. `values` has the value of each atom in it, and `weights` the weight of that literal."""
 
     def __init__(self, table: TruthTable, state: State, random: Random, poll: Callable[[], None]) -> None:
-        self.table, self._random, self._poll = table, random, poll
+        self.table, self._poll = table, poll
         self.values = table.evaluate(state, random)
         self.weights = bytes(
             [

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial, reduce
-from itertools import combinations, product
+from itertools import combinations, filterfalse, product
 from math import gcd
 
 from checker.lang import types as ty
@@ -38,9 +38,9 @@ def sum_templates(vocabulary: Vocabulary, samples: Samples) -> Iterator[Template
         is_other = isinstance(leaf.type, ty.IntType) and leaf.term not in scalars
         if is_other and vocabulary.quantities.are_related(size, leaf.term):
             for test in apply("<=", size, leaf.term), apply("<=", leaf.term, size):
-                yield from guarded(leaf.guards, test, SIMPLEST + bool(leaf.guards))
+                yield from guarded(leaf.guards, test, SIMPLEST + 1 if leaf.guards else SIMPLEST)
     yield from _equations(vocabulary, samples, [*sizes, *_counts(vocabulary)], [*sums, *scalars])
-    for domain in (name for name in vocabulary.grounder.sizes if not vocabulary.translator.is_ordered(name)):
+    for domain in filterfalse(vocabulary.translator.is_ordered, vocabulary.grounder.sizes):
         key = variable("_key", domain)
         keyed = [
             (leaf, substitute(leaf.term, {leaf.term.free[0]: key}))
@@ -144,14 +144,16 @@ def _counts(vocabulary: Vocabulary) -> Iterator[Term]:
 
 def _counts_for(vocabulary: Vocabulary, key: Term) -> Iterator[Term]:
     """Yield the number of members whose value is a key, or contains it: the orders for one product."""
-    for leaf in (leaf for leaf in vocabulary.leaves if len(leaf.term.free) == 1):
+    for leaf in vocabulary.leaves:
+        if len(leaf.term.free) != 1:
+            continue
+        (own,) = leaf.term.free
+        member = variable("x", own.domain)
         for test in vocabulary.tests(leaf):
-            for other in (
-                each for each in test.free if each not in leaf.term.free and each.domain == key.domain
-            ):
-                body = substitute(conjoin(*leaf.guards, test), {other: key})
-                member = variable("x", leaf.term.free[0].domain)
-                yield apply("count", member, substitute(body, {leaf.term.free[0]: member}))
+            for other in test.free:
+                if other != own and other.domain == key.domain:
+                    body = substitute(conjoin(*leaf.guards, test), {other: key})
+                    yield apply("count", member, substitute(body, {own: member}))
 
 
 def _measure(vocabulary: Vocabulary, samples: Samples, quantity: Term) -> list[int]:

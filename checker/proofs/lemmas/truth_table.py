@@ -120,7 +120,9 @@ class TruthTable:
         size, is_ordered = self._grounder.sizes[domain], self._grounder.translator.is_ordered(domain)
         image = {at: to for (name, at), (_, to) in renaming.items() if name == domain}
         for at in range(size):
-            for to in () if at in image else (*range(at, size), *range(at)):
+            if at in image:
+                continue
+            for to in (*range(at, size), *range(at)):
                 keeps_order = all((other < at) == (its < to) for other, its in image.items())
                 if to not in image.values() and (keeps_order or not is_ordered):
                     image[at] = to

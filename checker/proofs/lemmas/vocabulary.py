@@ -231,14 +231,7 @@ class Vocabulary:
             types = [state if getattr(each, "cls", None) is state.cls else each for each in types]
             if types.count(state) != 1 or not is_scalar or not is_callable(title):
                 continue
-            choices = [
-                [STATE]
-                if each == state
-                else list(map(self._fresh, self._ordered))
-                if each == INT
-                else self._values(each)
-                for each in types
-            ]
+            choices = [[STATE] if each == state else self._arguments(each) for each in types]
             for arguments in islice(product(*choices), MAX_CALLS):
                 call = Term("call", arguments, title)
                 if all(
@@ -315,6 +308,10 @@ class Vocabulary:
                 return [apply("in", value, term) for value in self._values(item) if is_scalar]
         return [apply("==", term, value) for value in self._values(leaf.type)]
 
+    def _arguments(self, type_: ty.FiniteType) -> Sequence[Term]:
+        """Return the terms to pass for a parameter of a method. A plain `int` gets a variable of each ordered domain."""
+        return list(map(self._fresh, self._ordered)) if type_ == INT else self._values(type_)
+
     def _integer_tests(self, term: Term, type_: ty.IntType) -> Iterator[tuple[Term, int]]:
         yield apply("==", term, number(_lowest(type_))), 2
         if bound_of(type_) in self.translator.constants:
@@ -323,19 +320,23 @@ class Vocabulary:
         for value in dict.fromkeys((*mentioned, *self._values(type_))):
             # A particular ballot rarely matters, and neither does a number that the program never mentions.
             is_arbitrary = bound_of(type_) or (is_guessed(type_) and value is not number(1))
-            weight = 2 if value.free or value.operator == "constant" else 5 if is_arbitrary else 3
-            weight = min(weight, 3) if value in mentioned and bound_of(type_) in ("", INTEGERS) else weight
+            is_mentioned = value in mentioned and bound_of(type_) in ("", INTEGERS)
+            if value.free or value.operator == "constant":
+                weight = 2
+            else:
+                weight = 5 if is_arbitrary and not is_mentioned else 3
             for test in apply("<=", term, value), apply("<=", value, term), apply("==", term, value):
                 yield test, weight
 
     def _facts(self, leaf: Leaf) -> Iterator[Fact]:
         term, guards = leaf.term, leaf.guards
         tests = [(test, 2) for test in self.tests(leaf)]
-        for test, weight in (
-            self._integer_tests(term, leaf.type) if isinstance(leaf.type, ty.IntType) else tests
-        ):
-            for outcome in (test, negate(test)) if guards else (test,):
-                yield Fact(conjoin(*guards, outcome), weight + bool(guards and term.operator != "as"))
+        weighted = self._integer_tests(term, leaf.type) if isinstance(leaf.type, ty.IntType) else tests
+        penalty = 1 if guards and term.operator != "as" else 0
+        for test, weight in weighted:
+            yield Fact(conjoin(*guards, test), weight + penalty)
+            if guards:
+                yield Fact(conjoin(*guards, negate(test)), weight + penalty)
         if isinstance(leaf.type, ty.SetType | ty.BagType | ty.SeqType):
             for body, is_open in self._patterns(leaf):
                 yield Fact(conjoin(*guards, apply("some", term, body)), 2, is_open)
@@ -383,8 +384,9 @@ class Vocabulary:
                 return
             yield apply("<=", a, b), weight
             yield apply("==", a, apply("+", b, number(1))), weight + 3
-            for offset in self.quantities.list_offsets(a) if is_related else ():
-                yield apply("<=", a, apply("+", b, offset)), weight
+            if is_related:
+                for offset in self.quantities.list_offsets(a):
+                    yield apply("<=", a, apply("+", b, offset)), weight
         elif left.type != right.type:
             return
         elif isinstance(left.type, ty.SeqType):
@@ -399,7 +401,7 @@ class Vocabulary:
         leaves = self._comparable()
         for (i, left), (j, right) in product(enumerate(leaves), enumerate(map(self._apart, leaves))):
             for test, weight in self._compare(left, right, tier, with_equality=i <= j):
-                weight += bool(left.guards) + bool(right.guards)
+                weight += len([leaf for leaf in (left, right) if leaf.guards])
                 yield from guarded((*left.guards, *right.guards), test, weight)
 
     def _item_comparisons(self, tier: Tier) -> Iterator[Template]:
@@ -473,8 +475,8 @@ class Vocabulary:
             formula, weight = fact.formula, fact.weight
             yield from self._quorum_atoms(member, formula, weight + 2, weight + 1)
             yield from self._quorum_atoms(member, negate(formula), weight + 3, weight + 2)
-            for other in formula.free if formula.operator == "some" else ():
-                if other.domain == member.domain and other is not member:  # a node sends no vote to itself
+            for other in formula.free:  # a node sends no vote to itself
+                if formula.operator == "some" and other.domain == member.domain and other is not member:
                     yield from self._quorum_atoms(
                         member, disjoin(apply("==", member, other), formula), weight + 2, weight + 1
                     )
