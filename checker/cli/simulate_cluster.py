@@ -312,9 +312,10 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     from checker.lang import Cluster, NodeProtocol
     from checker.lang.errors import CallError
     from checker.lang.hints import type_arguments
+    from checker.lang.node_steps import with_copied_states
     from checker.library.constants import instantiate, name_in
     from checker.library.discovery import is_broken, is_path, variant_of
-    from checker.library.node_specs import has_own_initial_states, with_copied_states
+    from checker.library.node_specs import has_own_initial_states
     from checker.tools.validate.worlds import first_world, invariants_of, seed_states
     from impl.simulation.faults import Faults, allowed_by
     from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_large_bounds

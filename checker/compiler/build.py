@@ -6,8 +6,8 @@ source location, reports the error.
 
 from __future__ import annotations
 
-import typing
 from collections.abc import Callable, Iterable
+from typing import Any
 
 from attrs import evolve
 
@@ -241,66 +241,43 @@ def try_coerce(value: Expr, type_: FiniteType) -> Expr | None:
         return Stuck("this expression has no possible value", type=type_, at=value.at)
     if isinstance(value.type, MapType) and flavour(type_) == DICT and disorder(type_) == UNORDERED:
         pairs = try_coerce(entries(value), type_)
-        return pairs and evolve(pairs, type=type_)
+        return None if pairs is None else evolve(pairs, type=type_)
     if not is_subtype(value.type, type_):
         return None
     if _changes_values(value.type, type_):
         return _convert(value, type_)
+    fits_union_directly = isinstance(value, Literal | Stuck | Let | If | Coerce)
+    if isinstance(type_, UnionType) and not isinstance(value.type, UnionType) and not fits_union_directly:
+        option = option_for(value.type, type_)
+        assert option is not None
+        return Coerce(coerce(value, option), type=type_, at=value.at)
     push_down = _COERCIONS.get(type(value))
-    if push_down is not None:
-        return push_down(value, type_)
-    if isinstance(type_, UnionType) and not isinstance(value.type, UnionType):
-        option = option_for(value.type, type_)
-        assert option is not None
-        return Coerce(coerce(value, option), type=type_, at=value.at)
-    return Coerce(value, type=type_, at=value.at)
-
-
-Coercion = Callable[[Expr, FiniteType], Expr]
-
-
-def _as_option(change: Coercion) -> Coercion:
-    """Extend a coercion rule so that its target may be a union.
-
-    The value is coerced to the matching member type of the union, and then to the union itself.
-    """
-
-    def coerce_to_option(value: Expr, type_: FiniteType) -> Expr:
-        if not isinstance(type_, UnionType):
-            return change(value, type_)
-        option = option_for(value.type, type_)
-        assert option is not None
-        return Coerce(coerce(value, option), type=type_, at=value.at)
-
-    return coerce_to_option
+    return Coerce(value, type=type_, at=value.at) if push_down is None else push_down(value, type_)
 
 
 def _literal(value: Expr, type_: FiniteType) -> Expr:
     return evolve(value, type=type_)
 
 
-def _let(value: Expr, type_: FiniteType) -> Expr:
-    node = typing.cast(Let, value)
+def _let(node: Let, type_: FiniteType) -> Expr:
     return evolve(node, body=coerce(node.body, type_), type=type_)
 
 
-def _if(value: Expr, type_: FiniteType) -> Expr:
-    node = typing.cast(If, value)
+def _if(node: If, type_: FiniteType) -> Expr:
     return evolve(node, then=coerce(node.then, type_), other=coerce(node.other, type_), type=type_)
 
 
-def _coerce(value: Expr, type_: FiniteType) -> Expr:
-    inner = typing.cast(Coerce, value).value
-    return coerce(inner, type_) if is_subtype(inner.type, type_) else Coerce(value, type=type_, at=value.at)
+def _coerce(node: Coerce, type_: FiniteType) -> Expr:
+    inner = node.value
+    return coerce(inner, type_) if is_subtype(inner.type, type_) else Coerce(node, type=type_, at=node.at)
 
 
-def _tuple(value: Expr, type_: FiniteType) -> Expr:
-    items = typing.cast(MakeTuple, value).items
+def _tuple(node: MakeTuple, type_: FiniteType) -> Expr:
     if isinstance(type_, SeqType):
-        return sequence(items, type_, value.at)
+        return sequence(node.items, type_, node.at)
     assert isinstance(type_, TupleType)
-    coerced_items = tuple(coerce(item, item_type) for item, item_type in zip(items, type_.items, strict=True))
-    return MakeTuple(coerced_items, type=type_, at=value.at)
+    items = tuple(coerce(item, item_type) for item, item_type in zip(node.items, type_.items, strict=True))
+    return MakeTuple(items, type=type_, at=node.at)
 
 
 def sequence(items: Iterable[Expr], type_: SeqType, at: Location | None) -> Expr:
@@ -309,53 +286,48 @@ def sequence(items: Iterable[Expr], type_: SeqType, at: Location | None) -> Expr
     return MakeSeq(coerced_items, type=type_, at=at) if coerced_items else Literal((), type=type_, at=at)
 
 
-def _items(value: Expr, type_: FiniteType) -> Expr:
-    node = typing.cast(MakeSeq | MakeSet, value)
+def _items(node: MakeSeq | MakeSet, type_: FiniteType) -> Expr:
     assert isinstance(type_, SeqType | SetType)
     return evolve(node, items=tuple(coerce(item, type_.item) for item in node.items), type=type_)
 
 
-def _set_operation(value: Expr, type_: FiniteType) -> Expr:
-    node = typing.cast(SetOperation, value)
+def _set_operation(node: SetOperation, type_: FiniteType) -> Expr:
     if node.operator != "|":  # the operands may have members that the result lacks
-        return Coerce(value, type=type_, at=value.at)
+        return Coerce(node, type=type_, at=node.at)
     return evolve(node, left=coerce(node.left, type_), right=coerce(node.right, type_), type=type_)
 
 
-def _record(value: Expr, type_: FiniteType) -> Expr:
-    node = typing.cast(MakeRecord, value)
+def _record(node: MakeRecord, type_: FiniteType) -> Expr:
     assert isinstance(type_, RecordType)
     values = tuple(
         coerce(item, field_type) for item, (_, field_type) in zip(node.values, type_.fields, strict=True)
     )
-    return MakeRecord(values, type=type_, at=value.at)
+    return MakeRecord(values, type=type_, at=node.at)
 
 
-def _comprehension(value: Expr, type_: FiniteType) -> Expr:
-    node = typing.cast(Comprehension, value)
+def _comprehension(node: Comprehension, type_: FiniteType) -> Expr:
     assert isinstance(type_, SeqType | SetType | BagType)
     return evolve(node, element=coerce(node.element, type_.item), type=type_)
 
 
-def _map_comprehension(value: Expr, type_: FiniteType) -> Expr:
-    node = typing.cast(MapComprehension, value)
+def _map_comprehension(node: MapComprehension, type_: FiniteType) -> Expr:
     assert isinstance(type_, MapType)
     return evolve(node, key=coerce(node.key, type_.key), value=coerce(node.value, type_.value), type=type_)
 
 
-_COERCIONS: dict[type[object], Coercion] = {
+_COERCIONS: dict[type[object], Callable[[Any, FiniteType], Expr]] = {
     Literal: _literal,
     Stuck: _literal,
     Let: _let,
     If: _if,
     Coerce: _coerce,
-    MakeTuple: _as_option(_tuple),
-    MakeSeq: _as_option(_items),
-    MakeSet: _as_option(_items),
-    SetOperation: _as_option(_set_operation),
-    MakeRecord: _as_option(_record),
-    Comprehension: _as_option(_comprehension),
-    MapComprehension: _as_option(_map_comprehension),
+    MakeTuple: _tuple,
+    MakeSeq: _items,
+    MakeSet: _items,
+    SetOperation: _set_operation,
+    MakeRecord: _record,
+    Comprehension: _comprehension,
+    MapComprehension: _map_comprehension,
 }
 
 
@@ -407,8 +379,10 @@ def _convert(value: Expr, target: FiniteType) -> Expr | None:
         return cast(value.value, target)
     if isinstance(value, If):
         then, other = cast(value.then, target), cast(value.other, target)
+        if then is None and other is None:
+            return None
         misfit = _misfit(target, value.at)
-        return (then or other) and If(value.test, then or misfit, other or misfit, type=target, at=value.at)
+        return If(value.test, then or misfit, other or misfit, type=target, at=value.at)
     if isinstance(source, UnionType):
         return _once(value, lambda union: _convert_union(union, target))
     if isinstance(target, UnionType):
@@ -417,7 +391,7 @@ def _convert(value: Expr, target: FiniteType) -> Expr | None:
             cast(value, new) for new in target.options if same_class(source, new) or isinstance(new, classes)
         )
         option = next(filter(None, matches), None)
-        return option and coerce(option, target)
+        return None if option is None else coerce(option, target)
     if isinstance(source, EnumType) and isinstance(target, EnumType) and is_text(source) and is_text(target):
         return _once(value, lambda text: _convert_text(text, source, target))
     if isinstance(target, MapType) and (isinstance(source, MapType) or flavour(source) == DICT):
@@ -425,11 +399,9 @@ def _convert(value: Expr, target: FiniteType) -> Expr | None:
     if not same_class(source, target):
         return None
     if isinstance(target, RecordType | TupleType):
-        return (
-            _convert_parts(value, target)
-            if isinstance(value, MakeTuple)
-            else _once(value, lambda whole: _convert_parts(whole, target))
-        )
+        if isinstance(value, MakeTuple):
+            return _convert_parts(value, target)
+        return _once(value, lambda whole: _convert_parts(whole, target))
     return _convert_items(value, target) if isinstance(target, SeqType | SetType | BagType) else None
 
 
@@ -519,9 +491,8 @@ def _converted_entry(pairs: Expr, target: MapType) -> tuple[Expr, Expr]:
     entry = Local("entry", type=direct_parts(pairs.type)[0], at=pairs.at)
     if entry.type == NOTHING:
         return _misfit(target.key, pairs.at), _misfit(target.value, pairs.at)
-    return _cast_or_stuck(tuple_item(entry, 0), target.key), _cast_or_stuck(
-        tuple_item(entry, 1), target.value
-    )
+    key, value = tuple_item(entry, 0), tuple_item(entry, 1)
+    return _cast_or_stuck(key, target.key), _cast_or_stuck(value, target.value)
 
 
 # -- maps that represent dicts --------------------------------------------------------------------

@@ -166,11 +166,8 @@ def _extreme(which: Any) -> Handler:
         at = ctx.at(node)
 
         def by_key() -> Expr:
-            items = (
-                node.args[0]
-                if len(node.args) == 1
-                else ast.copy_location(ast.List(node.args, ast.Load()), node)
-            )
+            display = ast.copy_location(ast.List(node.args, ast.Load()), node)
+            items = node.args[0] if len(node.args) == 1 else display
             return build_extreme(ctx, which, compile_collection(ctx, items, scope), keywords, scope, node)
 
         if "key" in keywords:
@@ -186,14 +183,10 @@ def _extreme(which: Any) -> Handler:
         iteration = compile_domain(ctx, node.args[0], scope, expected=expected)
         if not is_ordered(iteration.item.type):
             return by_key()
-        default = (
-            scope.narrow(ctx.expr(keywords["default"], scope, iteration.item.type))
-            if "default" in keywords
-            else None
-        )
-        numbers = (
-            [iteration.item] if default is None or not is_ordered(default.type) else [iteration.item, default]
-        )
+        default, numbers = None, [iteration.item]
+        if "default" in keywords:
+            default = scope.narrow(ctx.expr(keywords["default"], scope, iteration.item.type))
+            numbers += [default] if is_ordered(default.type) else []
         type_ = _ordered_type(ctx, numbers, node)
         item = build.coerce(iteration.item, type_)
         if default is None or is_ordered(default.type):

@@ -74,14 +74,12 @@ class _Effects:
     def path(self, node: Expr) -> Path | None:
         """Return the part of an accumulator that an expression is, and record what its keys read."""
         match node:
-            case Local(name=name):
-                return (
-                    self.path(self.values[name])
-                    if name in self.values
-                    else ((name,) if name in self.fold.accumulators else ()) or None
-                )
-            case Field(record=owner, name=name):
-                return (parent := self.path(owner)) and (*parent, name)
+            case Local(name=name) if name in self.values:
+                return self.path(self.values[name])
+            case Local(name=name) if name in self.fold.accumulators:
+                return (name,)
+            case Field(record=owner, name=name) if parent := self.path(owner):
+                return *parent, name
             case Get(map=owner, key=key) if parent := self.path(owner):
                 self.read(key)
                 return *parent, OWN if isinstance(key, Local) and key.name == self.fold.name else OTHER

@@ -141,33 +141,24 @@ def build_equality(ctx: Context, left: Expr, right: Expr, node: Any) -> Expr:
     """Build an equality test. If the types are disjoint, evaluate both sides and yield False."""
     at = ctx.at(node)
     left, right = _items_as_set(ctx, left), _items_as_set(ctx, right)
-    if flavour(left.type) == flavour(right.type) == DICT and not (
-        isinstance(left.type, MapType) and left.type == right.type
-    ):
+    are_alike_maps = isinstance(left.type, MapType) and left.type == right.type
+    if flavour(left.type) == flavour(right.type) == DICT and not are_alike_maps:
         return dicts.equal(ctx, left, right, node)
-    if (
-        strings.has_strings(left)
-        and strings.has_strings(right)
-        and len(
-            {
-                k.cls
-                for side in (left, right)
-                for k in options(side.type)
-                if isinstance(k, EnumType) and is_string(k)
-            }
-        )
-        > 1
-    ):
+    if strings.has_strings(left) and strings.has_strings(right) and _count_string_classes(left, right) > 1:
         left, right = strings.as_text(ctx, left, node), strings.as_text(ctx, right, node)
-    if not same_class(left.type, right.type) and not any(
-        isinstance(side.type, UnionType) for side in (left, right)
-    ):
+    has_union = isinstance(left.type, UnionType) or isinstance(right.type, UnionType)
+    if not same_class(left.type, right.type) and not has_union:
         left, right = as_tuple(ctx, left), as_tuple(ctx, right)
     check_comparable(left.type, right.type, at)
     _check_bool_vs_int(ctx, left, right, node)
     if build.overlap(left.type, right.type):
         return build.equal(left, right, at)
     return ctx.share(left, "left", lambda _: ctx.share(right, "right", lambda _: build.FALSE))
+
+
+def _count_string_classes(*values: Expr) -> int:
+    types = [option for value in values for option in options(value.type)]
+    return len({type_.cls for type_ in types if isinstance(type_, EnumType) and is_string(type_)})
 
 
 def _items_as_set(ctx: Context, value: Expr) -> Expr:
@@ -186,19 +177,12 @@ def check_comparable(left: FiniteType, right: FiniteType, at: Location) -> None:
         for operand_type in (a, b):
             if flavour(operand_type) in (ITEMS, MIXED) and isinstance(operand_type, SeqType):
                 raise flavour_error(operand_type, at)
-        is_sequence = [
-            isinstance(operand_type, SeqType | TupleType) or is_named_tuple(operand_type)
-            for operand_type in (a, b)
-        ]
+        are_sequences = all(isinstance(each, SeqType | TupleType) or is_named_tuple(each) for each in (a, b))
         is_dict_comparison = DICT in (flavour(a), flavour(b)) and all(map(direct_parts, (a, b)))
-        if all(is_sequence) or is_dict_comparison:
+        if are_sequences or is_dict_comparison:
             _check_same_flavour(a, b, at)
-        lengths = {
-            len(direct_parts(operand_type))
-            for operand_type in (a, b)
-            if not isinstance(operand_type, SeqType)
-        }
-        is_confusable = (is_string(a) and is_string(b)) or (all(is_sequence) and len(lengths) < 2)
+        lengths = {len(direct_parts(each)) for each in (a, b) if not isinstance(each, SeqType)}
+        is_confusable = (is_string(a) and is_string(b)) or (are_sequences and len(lengths) < 2)
         if is_confusable and not same_class(a, b):
             raise subset_error("subset/type", f"a `{a}` may be compared with a `{b}` here", "Python may take values of these two classes for equal.",
                                "Convert one to the other, or use frozen dataclasses for NamedTuples.", at)  # fmt: skip
@@ -287,7 +271,9 @@ def _scalar_kind(type_: FiniteType) -> type[Any] | None:
     """Return `int`, `str` or None for the type of such a value, and `object` for any other."""
     if isinstance(type_, NoneType):
         return None
-    return int if isinstance(type_, IntType) else str if is_text(type_) else object
+    if isinstance(type_, IntType):
+        return int
+    return str if is_text(type_) else object
 
 
 def _no_order_error(left: Expr, right: Expr, at: Location) -> Exception:

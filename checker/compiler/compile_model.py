@@ -56,9 +56,9 @@ from checker.compiler.temporal_atoms import LabelCompiler, Labels
 from checker.compiler.unit import Unit
 from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
-from checker.lang import source as locations
 from checker.lang.errors import Errors, SpecError
 from checker.lang.plain import python_class
+from checker.lang.source import at_field, at_function, at_parameter, is_generated, returns_value
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, NoneType, RecordType, SeqType, SetType, UnionType
 from checker.lang.wrappers import as_written
@@ -117,7 +117,7 @@ def _reject_ordered_dicts(state: RecordType) -> None:
                     f"the spec depends on the order of a dict in `{name}`",
                     "Generated code and proofs store a dict without its order.",
                     "For speed or a proof, keep the order in a list.",
-                    locations.at_field(python_class(record.cls), name),
+                    at_field(python_class(record.cls), name),
                 )
 
 
@@ -136,9 +136,7 @@ class ModelCompiler:
         _reject_ordered_dicts(declaration.state)
         for name, type_ in declaration.state.fields:
             with errors.collect():
-                self.unit.types.check_keys(
-                    type_, locations.at_field(python_class(declaration.state.cls), name)
-                )
+                self.unit.types.check_keys(type_, at_field(python_class(declaration.state.cls), name))
         errors.raise_all()
         state = self.unit.types.intern(declaration.state)
         assert isinstance(state, RecordType)
@@ -187,7 +185,7 @@ class ModelCompiler:
         mro = type(self.declaration.model).__mro__
         function = as_written(function)
         owner = next((owner for owner in mro if function in vars(owner).values()), None)
-        return self.unit.source(function, owner, locations.at_function(function))
+        return self.unit.source(function, owner, at_function(function))
 
     def begin_method(self, function: Callable[..., Any], result: FiniteType) -> tuple[Context, list[str]]:
         """Create the compilation context for a decorated method, and return it with the parameter names."""
@@ -205,7 +203,7 @@ class ModelCompiler:
         """Compile an action or an @initial method, with the domains of its parameters."""
         result = UnionType((self.state, NoneType()))
         adapter, function = self.declaration.adapter, as_written(action.function)
-        at = locations.at_function(function)
+        at = at_function(function)
         ctx, names = self.begin_method(function, result)
         bindings: dict[str, Binding] = {names[0]: SELF}
         state = None if initial else names[1]
@@ -218,15 +216,11 @@ class ModelCompiler:
                 choices.append(self._choice(ctx, parameter, bindings, state))
             bindings[parameter.name] = Local(parameter.name, type=self.unit.types.intern(parameter.type))
         if self.unit.plain:
-            is_draft = action.draft and not (initial and locations.returns_value(function))
-            ctx = attrs.evolve(
-                ctx, rules=StepRules(initial, is_draft, locations.is_generated(ctx.source.file))
-            )
+            is_draft = action.draft and not (initial and returns_value(function))
+            ctx = attrs.evolve(ctx, rules=StepRules(initial, is_draft, is_generated(ctx.source.file)))
         with errors.collect():
-            scope = entry_scope(
-                bindings, names[1] if self.unit.plain and (action.draft or not initial) else None
-            )
-            body = compile_function_body(ctx, scope, at)
+            draft = names[1] if self.unit.plain and (action.draft or not initial) else None
+            body = compile_function_body(ctx, entry_scope(bindings, draft), at)
         errors.raise_all()
         if initial and action.draft:
             assert adapter is not None
@@ -257,9 +251,7 @@ class ModelCompiler:
             domain = self.unit.finish_body(domain, bindings)
         item_type = None if domain is None else item_type_of(domain.type)
         if item_type is not None and not is_subtype(item_type, expected):
-            raise type_mismatch(
-                item_type, expected, locations.at_parameter(ctx.source.function, parameter.name)
-            )
+            raise type_mismatch(item_type, expected, at_parameter(ctx.source.function, parameter.name))
         return Choice(parameter.name, type_, domain, parameter.subsets)
 
     def compile_predicate(self, declared: Property, kind: Any) -> Predicate:
@@ -268,6 +260,6 @@ class ModelCompiler:
         bindings: dict[str, Binding] = {names[0]: SELF}
         for name in names[1:]:
             bindings[name] = Local(name, type=self.state)
-        at = locations.at_function(declared.function)
+        at = at_function(declared.function)
         value = self.unit.finish_body(compile_function_body(ctx, entry_scope(bindings), at), names[1:])
         return Predicate(declared.name, kind, tuple(names[1:]), value, declared.doc, at)

@@ -180,7 +180,9 @@ def narrow_options(
     yes = tuple(type_ for type_ in types if accepts(type_))
     no = tuple(type_ for type_ in types if not accepts(type_))
     access_path = access_path_of(value)
-    test = build.TRUE if not no else build.FALSE if not yes else _shortest_test(value, yes, no, ctx.at(node))
+    test: Expr = build.FALSE if no else build.TRUE
+    if yes and no:
+        test = _shortest_test(value, yes, no, ctx.at(node))
     if not build.is_simple(value) and test in (build.TRUE, build.FALSE):
         test = ctx.share(value, "value", lambda _: test)
     if access_path is None or not isinstance(value.type, UnionType):

@@ -51,7 +51,6 @@ from checker.lang.plain import python_class
 from checker.lang.types import (
     NOTHING,
     BoolType,
-    EnumType,
     FiniteType,
     IntType,
     NoneType,
@@ -158,9 +157,8 @@ class Context:
     def lacks_operand(self, node: ast.AST, error: SpecError) -> bool:
         """True if an error is only due to an operand that has no value, or that has been None in all states so far."""
         parts = [node, *ast.iter_child_nodes(node)]
-        parts += (
-            [node.func.value] if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) else []
-        )
+        if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute):
+            parts.append(node.func.value)
         parts += [clause.iter for clause in getattr(node, "generators", ())]
         empty = (NOTHING, NoneType()) if self.unit.guessed else (NOTHING,)
         if not any(part in self.compiled and self.compiled[part].type in empty for part in parts[1:]):
@@ -197,11 +195,7 @@ class Context:
     def cast(self, value: Expr, scope: Scope, expected: FiniteType) -> Expr | None:
         """Like `build.cast`, but without the checks that earlier tests have made unnecessary."""
         types = scope.possible_options(value)
-        if (
-            isinstance(value.type, UnionType)
-            and types
-            and all(is_subtype(type_, expected) for type_ in types)
-        ):
+        if isinstance(value.type, UnionType) and types and all(is_subtype(each, expected) for each in types):
             return self.split_cases(value, types, lambda option: build.coerce(option, expected))
         return build.cast(value, expected)
 
@@ -336,9 +330,8 @@ class Context:
                                "Test a field, or call a method with another name.", self.at(node))  # fmt: skip
         if isinstance(value.type, UnionType):
             return self.each_option(value, scope, lambda option: self.truthiness(option, scope, node))
-        always = isinstance(value.type, EnumType | RecordType) or not isinstance(value.type, NoneType)
         items = getattr(value.type, "fields" if issubclass(cls, tuple) else "items", None)
-        answer = build.TRUE if always and items != () else build.FALSE
+        answer = build.FALSE if isinstance(value.type, NoneType) or items == () else build.TRUE
         operand = value
         if isinstance(value, As) and build.is_present(value.value) == build.TRUE:
             operand = value.value  # it only narrows a union, and does not stand for a missing key

@@ -32,6 +32,7 @@ from checker.compiler.ir.nodes import (
     Slice,
     Stuck,
 )
+from checker.compiler.ir.scopes import item_type_of
 from checker.compiler.ir.traversal import NODES
 from checker.compiler.ir.typing import is_string
 from checker.compiler.reads import build_field_access, not_subscriptable, read_reference, read_step
@@ -263,7 +264,7 @@ def compile_subscript(ctx: Context, node: ast.Subscript, scope: Scope, expected:
     owner = ctx.downcast(value, scope).type
     if containers.defines(owner, "__getitem__"):
         return containers.build_item(ctx, ctx.downcast(value, scope), ctx.expr(node.slice, scope), node)
-    hint = owner.key if isinstance(owner, MapType) else owner.item if isinstance(owner, BagType) else None
+    hint = item_type_of(owner) if isinstance(owner, MapType | BagType) else None
     return _as_stored(ctx, node, read_step(ctx, value, ctx.expr(node.slice, scope, hint), scope, node), scope)
 
 

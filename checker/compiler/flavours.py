@@ -133,8 +133,7 @@ def cached_by_identity(function: Callable[[FiniteType], T]) -> Callable[[FiniteT
         if id(type_) not in results:
             if len(results) > 20_000:
                 results.clear()
-            result = function(type_)
-            results[id(type_)] = type_, result
+            results[id(type_)] = type_, function(type_)
         return results[id(type_)][1]
 
     return cached
@@ -177,10 +176,10 @@ def _as_pairs(table: FiniteType) -> FiniteType:
 
 def present_type(type_: MapType) -> FiniteType:
     """Return the type of the values for the keys that a dict has."""
+    if not plain.is_partial(type_):
+        return type_.value
     others = tuple(option for option in options(type_.value) if option != EnumType(plain.Absent))
-    return (
-        type_.value if not plain.is_partial(type_) else others[0] if len(others) == 1 else UnionType(others)
-    )
+    return others[0] if len(others) == 1 else UnionType(others)
 
 
 def merge_flavours(type_: FiniteType, *sides: FiniteType) -> FiniteType:
@@ -213,8 +212,9 @@ def merge_flavours(type_: FiniteType, *sides: FiniteType) -> FiniteType:
         )
     if isinstance(type_, MapType):
         return type_ if type_.mutable == (DICT in seen) else evolve(type_, mutable=DICT in seen)
-    merged = seen.pop() if len(seen) == 1 else ITERATOR if ITERATOR in seen else MIXED
-    return with_flavour(type_, merged, strongest_mark(*alike))
+    if len(seen) > 1:
+        seen = {ITERATOR if ITERATOR in seen else MIXED}
+    return with_flavour(type_, seen.pop(), strongest_mark(*alike))
 
 
 def strongest_mark(*types: FiniteType) -> str:
@@ -297,8 +297,9 @@ _DESCRIPTIONS = {
 
 
 def _describe(type_: FiniteType, kind: str) -> tuple[str, str]:
-    cls = MapType if flavour(type_) == DICT else SeqType if isinstance(type_, TupleType) else type(type_)
-    return _DESCRIPTIONS[cls, kind]
+    if flavour(type_) == DICT:
+        return _DESCRIPTIONS[MapType, kind]
+    return _DESCRIPTIONS[SeqType if isinstance(type_, TupleType) else type(type_), kind]
 
 
 def flavour_error(type_: FiniteType, at: Location | None, expected: FiniteType | None = None) -> SpecError:

@@ -18,7 +18,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.compiler import build
+from checker.compiler import build, heap
 from checker.compiler.blocks import Flow, compile_block
 from checker.compiler.context import RESULT, Context
 from checker.compiler.control_flow import captured_names, local_names, used_names
@@ -45,8 +45,6 @@ from checker.compiler.flavours import (
     with_flavour,
 )
 from checker.compiler.heap import ANY, CONSTANT, DRAFT, SEALED, Ref
-from checker.compiler.heap import Place as Position
-from checker.compiler.heap import Source as Origin
 from checker.compiler.ir.nodes import INT, As, Call, Expr, Local
 from checker.compiler.ir.program import Function, Variable
 from checker.compiler.join_points import shared_continuation
@@ -59,7 +57,6 @@ from checker.compiler.unit import Unit
 from checker.frontend.adapter import HANDLERS
 from checker.frontend.lowering import support
 from checker.frontend.owners import is_user_function
-from checker.lang import source as locations
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Errors, InternalError, Location, QuorateError, SpecError
 from checker.lang.extensions import is_larger_record
@@ -67,6 +64,7 @@ from checker.lang.hints import Place
 from checker.lang.introspection import is_record_class, signature
 from checker.lang.node_steps import STEPS
 from checker.lang.plain import python_class
+from checker.lang.source import at_function, at_parameter, at_returns
 from checker.lang.types import FiniteType, IntType, SeqType, TupleType, UnionType
 
 MAX_DEPTH = 8
@@ -135,13 +133,11 @@ def _with_tuple_of_effects(step: FiniteType, shows_order: bool) -> FiniteType:
     match step:
         case UnionType(parts):
             return evolve(step, options=tuple(_with_tuple_of_effects(part, shows_order) for part in parts))
-        case TupleType([state, SeqType() as effects]) if flavour(effects) == MUTABLE or (
-            flavour(effects),
-            order_mark(effects),
-        ) == (PLAIN, COMMUTING):
-            # A loop over a set gets the same latitude as a comprehension over it.
-            mark = UNCHECKED if disorder(effects) and not shows_order else order_mark(effects)
-            return TupleType((state, with_flavour(effects, PLAIN, mark)))
+        case TupleType([state, SeqType() as effects]):
+            if flavour(effects) == MUTABLE or (flavour(effects), order_mark(effects)) == (PLAIN, COMMUTING):
+                # A loop over a set gets the same latitude as a comprehension over it.
+                mark = UNCHECKED if disorder(effects) and not shows_order else order_mark(effects)
+                return TupleType((state, with_flavour(effects, PLAIN, mark)))
     return step
 
 
@@ -257,7 +253,7 @@ def _build_call(
     values = [value for value in arguments.values() if isinstance(value, Expr)]
     if any(ctx.unit.types.is_empty(value.type) for value in values):
         return ctx.stuck("an argument of this call has no possible value", node), False
-    holds_twice &= not target.isolated
+    holds_twice = holds_twice and not target.isolated
     try:
         instance = specialise(
             ctx.unit, target.source, arguments, holds_twice=holds_twice, isolated=target.isolated
@@ -337,11 +333,7 @@ def declared_type(unit: Unit, source: Source, name: str) -> FiniteType | None:
 
 
 def _annotation_location(source: Source, name: str) -> Any:
-    return (
-        locations.at_returns(source.function)
-        if name == "return"
-        else locations.at_parameter(source.function, name)
-    )
+    return at_returns(source.function) if name == "return" else at_parameter(source.function, name)
 
 
 def _argument_error(ctx: Context, target: Callee, what: str, node: ast.expr) -> Exception:
@@ -379,19 +371,12 @@ def specialise(
     depth = len(stack) + 1 - len(set(stack)) if source.function in stack else 0
     if depth > MAX_DEPTH:
         return None
-    key = (
-        source.function,
-        source.owner,
-        *source.classes.items(),
-        depth,
-        holds_twice,
-        isolated,
-        was_in_handler := unit.is_in_handler,
-        *((n, id(t)) for n, t in types.items()),
-    )
+    was_in_handler = unit.is_in_handler
+    callee = source.function, source.owner, *source.classes.items()
+    key = *callee, depth, holds_twice, isolated, was_in_handler, *((n, id(t)) for n, t in types.items())
     if key not in unit.instances:
         unit.in_progress.append(source)
-        unit.is_in_handler |= isolated
+        unit.is_in_handler = was_in_handler or isolated
         try:
             unit.instances[key] = _compile_function(unit, source, arguments, types, holds_twice, isolated)
         except (SpecError, ChangesCaller) as failure:
@@ -416,9 +401,10 @@ def _compile_function(
     ctx = Context(unit, source, declared_type(unit, source, "return"))
     parameters = {name: Variable(ctx.names.fresh(name), type_) for name, type_ in types.items()}
     scope = entry_scope({**arguments, **{name: Local(p.name, type=p.type) for name, p in parameters.items()}})
-    heap = scope.heap.with_pairs((Position(cell, (ANY,)),) * 2 for cell in scope.cells() if holds_twice)
-    scope = evolve(scope, heap=evolve(heap, borrowed=frozenset()) if isolated else heap)
-    at = locations.at_function(source.function)
+    repeated = [heap.Place(cell, (ANY,)) for cell in scope.cells() if holds_twice]
+    sharing = scope.heap.with_pairs((place, place) for place in repeated)
+    scope = evolve(scope, heap=evolve(sharing, borrowed=frozenset()) if isolated else sharing)
+    at = at_function(source.function)
     value = unit.finish_body(_compile_body(ctx, scope, at), [p.name for p in parameters.values()])
     name = unit.fresh_name(source.function.__name__.strip("_<>") or "function", source.owner)
     doc = (ast.get_docstring(source.node) or "").partition("\n")[0]
@@ -439,8 +425,9 @@ def _with_cells(scope: Scope, parameters: Iterable[str], draft: str | None = Non
         value = scope.names[name]
         if isinstance(value, Expr) and changeable_classes(value.type):
             cell = DRAFT if name == draft else scope.unused_cell(name)
-            scope = scope.bind(cell, value).bind(name, Ref(Position(cell)))
-    return evolve(scope, heap=evolve(scope.heap, borrowed=scope.cells() - {draft and DRAFT}))
+            scope = scope.bind(cell, value).bind(name, Ref(heap.Place(cell)))
+    borrowed = scope.cells() - {DRAFT} if draft else scope.cells()
+    return evolve(scope, heap=evolve(scope.heap, borrowed=borrowed))
 
 
 def compile_function_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
@@ -519,26 +506,8 @@ def _inline(
     """Compile `variable = call` by compiling the function's body in place. The caller's variables get a prefix."""
     if ctx.inlined >= MAX_DEPTH:
         return ctx.stuck(f"the recursion is more than {MAX_DEPTH} calls deep", node)
-    edit, parameters = Edit(ctx, scope, node, flow.live), {}
-    for name, given in matched.items():
-        if given is target.receiver and isinstance(given, Expr) and target.receiver_node is not None:
-            held = edit.hold(target.receiver_node)
-            if isinstance(edit.value(held).type, UnionType):
-                edit.let("unused", As(edit.value(held), type=given.type))
-            parameters[name] = edit.binding(held)
-        elif isinstance(given, ast.expr) and not ctx.is_model(given, scope):
-            hint = declared_type(ctx.unit, target.source, name)
-            parameters[name] = edit.binding(edit.hold(given, hint, name))
-        elif isinstance(given, Expr) and changeable_classes(given.type):  # a default, which every call shares
-            parameters[name] = edit.new_object(name, given, [Origin((), Position(CONSTANT))])
-        else:
-            parameters[name] = (
-                SELF
-                if isinstance(given, ast.expr)
-                else edit.let(name, given)
-                if isinstance(given, Expr)
-                else given
-            )
+    edit = Edit(ctx, scope, node, flow.live)
+    parameters = {name: _bind_inlined(edit, target, name, given, scope) for name, given in matched.items()}
     callee = Context(
         ctx.unit,
         target.source,
@@ -558,11 +527,8 @@ def _inline(
             for n, bound in before.names.items()
             if n not in cells and (n in live or bound is SELF)
         }
-        rest = (
-            flow.rest
-            if _has_one_exit(target.source.node)
-            else shared_continuation(ctx, before, flow, [variable])
-        )
+        has_one_exit = _has_one_exit(target.source.node)
+        rest = flow.rest if has_one_exit else shared_continuation(ctx, before, flow, [variable])
 
         def leave(scope: Scope, result: Binding) -> Expr:
             names = {
@@ -575,11 +541,8 @@ def _inline(
             if isinstance(result, Ref) and result.partial:  # it has come out of a loop
                 after = Edit(ctx, scope, node, ())
                 value = after.read(result)
-                binding = (
-                    evolve(result, partial=False)
-                    if changeable_classes(value.type)
-                    else after.let(variable, value)
-                )
+                is_object = changeable_classes(value.type)
+                binding = evolve(result, partial=False) if is_object else after.let(variable, value)
                 return after.finish(lambda scope: leave(scope, binding))
             return leave(scope, result)
 
@@ -591,6 +554,24 @@ def _inline(
         return compile_block(callee, target.source.node.body, inner, body)
 
     return edit.finish(enter)
+
+
+def _bind_inlined(edit: Edit, target: Callee, name: str, given: Argument, scope: Scope) -> Binding:
+    """Evaluate one argument of an inlined call, and return the binding of its parameter."""
+    if isinstance(given, ast.expr):
+        if edit.ctx.is_model(given, scope):
+            return SELF
+        return edit.binding(edit.hold(given, declared_type(edit.ctx.unit, target.source, name), name))
+    if not isinstance(given, Expr):
+        return given
+    if given is target.receiver and target.receiver_node is not None:
+        held = edit.hold(target.receiver_node)
+        if isinstance(edit.value(held).type, UnionType):
+            edit.let("unused", As(edit.value(held), type=given.type))
+        return edit.binding(held)
+    if changeable_classes(given.type):  # a default, which every call shares
+        return edit.new_object(name, given, [heap.Source((), heap.Place(CONSTANT))])
+    return edit.let(name, given)
 
 
 def _has_one_exit(function: ast.FunctionDef) -> bool:
@@ -623,10 +604,8 @@ def call_closure(ctx: Context, closure: Closure, node: ast.Call, scope: Scope) -
         outer = evolve(outer.commit_walrus(), names=outer.enclosing)
 
     def call(shared: list[Expr]) -> Expr:
-        inner = evolve(
-            outer.commit_walrus(),
-            names={**outer.commit_walrus().names, **dict(zip(names, shared, strict=True))},
-        )
+        inner = outer.commit_walrus()
+        inner = evolve(inner, names={**inner.names, **dict(zip(names, shared, strict=True))})
         if isinstance(definition, ast.Lambda):
             return ctx.expr(definition.body, inner)
         return _nested_body(ctx, definition, inner.without(local_names(definition) - {*names}), names)

@@ -145,11 +145,9 @@ def compile_collection(ctx: Context, node: ast.expr, scope: Scope) -> Expr:
     if is_lazy(ctx, node, scope):
         return collect(ctx, compile_domain(ctx, node, scope.forbid_walrus()), SeqType, node)
     value = as_tuple(ctx, ctx.downcast(ctx.expr(node, scope), scope))
-    return (
-        collect(ctx, domain_of(ctx, value, scope, node), SeqType, node)
-        if flavour(value.type) == DICT
-        else as_sequence(value)
-    )
+    if flavour(value.type) == DICT:
+        return collect(ctx, domain_of(ctx, value, scope, node), SeqType, node)
+    return as_sequence(value)
 
 
 def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.AST, name: str = "item") -> Domain:
@@ -170,11 +168,8 @@ def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.AST, name: str 
             ctx.at(node),
         )
     local = Local(ctx.names.fresh(name), type=item, at=ctx.at(node))
-    return Domain(
-        (For(local.name, value),),
-        local,
-        isinstance(value.type, SeqType) and disorder(value.type) != UNORDERED,
-    )
+    is_ordered = isinstance(value.type, SeqType) and disorder(value.type) != UNORDERED
+    return Domain((For(local.name, value),), local, is_ordered)
 
 
 def has_no_order(iteration: Domain) -> bool:
@@ -209,11 +204,11 @@ def _dict_domain(ctx: Context, owner: Expr, view: str, name: str) -> Domain | No
     qualifiers: list[Qualifier] = []
     if isinstance(type_, MapType):
         if not build.is_simple(owner):
-            qualifiers.append(With(ctx.names.fresh("table"), owner))
-            owner = build.local(qualifiers[0].name, owner)  # type: ignore[union-attr]
-        key: Expr = Local(
-            variable := ctx.names.fresh(name if view == "keys" else "key"), type=type_.key, at=owner.at
-        )
+            table = ctx.names.fresh("table")
+            qualifiers.append(With(table, owner))
+            owner = build.local(table, owner)
+        variable = ctx.names.fresh(name if view == "keys" else "key")
+        key: Expr = Local(variable, type=type_.key, at=owner.at)
         slot = Get(owner, key, type=type_.value, at=owner.at)
         qualifiers += [For(variable, owner), *([Where(build.is_present(slot))] if is_partial(type_) else [])]
         value = build.present_value(slot, type_)

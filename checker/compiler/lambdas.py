@@ -8,21 +8,21 @@ from functools import lru_cache
 from types import CodeType, FunctionType
 
 from checker.compiler.errors import subset_error
-from checker.lang import source as locations
 from checker.lang.errors import Location
+from checker.lang.source import at_node, lambda_node, module_tree, nested_code
 
 
 def lambda_definition(function: FunctionType, at: Location | None = None) -> tuple[str, ast.FunctionDef]:
     """Return a lambda's file and an equivalent `def`. `at` is the location of its use, for errors."""
     linecache.checkcache(function.__code__.co_filename)
-    located = locations.lambda_node(function)
+    located = lambda_node(function)
     if located is None or not _matches_source(function.__code__):
         raise subset_error(
             "subset/no-source",
             "the source of a lambda cannot be read, or is ambiguous because its line has several lambdas",
             "The compiler reads a lambda from its source file, which must not have changed since Python loaded it.",
             "Use a model method or a `def` in a file. If the file has changed, run the command again.",
-            at if located is None or at is not None else locations.at_node(located[0], located[1]),
+            at if located is None or at is not None else at_node(located[0], located[1]),
         )
     file, node = located
     result = ast.copy_location(ast.Return(node.body), node.body)
@@ -35,7 +35,7 @@ def lambda_definition(function: FunctionType, at: Location | None = None) -> tup
 
 def _matches_source(code: CodeType) -> bool:
     """True if the source file still compiles to the lambda that Python is running."""
-    tree = locations.module_tree(code.co_filename)
+    tree = module_tree(code.co_filename)
     if tree is None:
         return False
     positions = [*code.co_positions()]
@@ -49,4 +49,4 @@ def _matches_source(code: CodeType) -> bool:
 def _lambda_codes(tree: ast.Module, file: str) -> tuple[CodeType, ...]:
     """Compile a module and return the code objects of all its lambdas."""
     compiled = compile(tree, file, "exec", dont_inherit=True)
-    return tuple(code for code in locations.nested_code(compiled) if code.co_name == "<lambda>")
+    return tuple(code for code in nested_code(compiled) if code.co_name == "<lambda>")

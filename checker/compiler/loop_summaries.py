@@ -197,7 +197,7 @@ class _Summary:
         if is_last_decisive or self._is_distinct(key.value):
             return result
         commutes = not reads and len(changes) == 1 and Change.APPEND not in changes
-        self.may_conflict |= not (is_idempotent or commutes)
+        self.may_conflict = self.may_conflict or not (is_idempotent or commutes)
         own, outcome = _fresh(key.value.type), _entry(new, key.value)
         rivals = (*self.each, Where(build.equal(key.value, own)))
         is_alone = nodes.Less(
@@ -272,13 +272,15 @@ def _as_extreme(node: Expr) -> Expr:
         match then, other:
             case _ if (then, other) in ((test.left, test.right), (test.right, test.left)):
                 return nodes.Extreme("min" if then == test.left else "max", (other, then), type=INT)
-            case nodes.MakeTuple([new]), nodes.MakeTuple([old]):
-                return (value := merge(new, old)) and nodes.MakeTuple((value,), type=then.type)
+            case nodes.MakeTuple([new]), nodes.MakeTuple([old]) if value := merge(new, old):
+                return nodes.MakeTuple((value,), type=then.type)
             case nodes.Update(record, [(name, new)]), _ if record == other:
-                return (value := merge(new, _select(other, (name,)))) and _replace(other, (name,), value)
+                value = merge(new, _select(other, (name,)))
+                return None if value is None else _replace(other, (name,), value)
         return None
 
-    return (isinstance(test.left.type, IntType) and merge(node.then, node.other)) or node
+    merged = merge(node.then, node.other) if isinstance(test.left.type, IntType) else None
+    return merged or node
 
 
 def _flag_of(test: Expr) -> str:

@@ -78,9 +78,7 @@ from checker.lang.values import Bag
 
 def expected_map_type(expected: FiniteType | None) -> MapType | None:
     """Return the map type in `expected`, which may be a union. Return None if it has none, or several."""
-    matches = (
-        [type_ for type_ in options(expected) if isinstance(type_, MapType)] if expected is not None else []
-    )
+    matches = [type_ for type_ in options(expected or NOTHING) if isinstance(type_, MapType)]
     return matches[0] if len(matches) == 1 else None
 
 
@@ -113,7 +111,8 @@ def compile_fill(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
 
 
 def _require_storable(ctx: Context, value: Expr, node: ast.expr) -> None:
-    (ctx.require_reusable if ctx.unit.plain else ctx.require_immutable)(value, ctx.at(node))
+    require = ctx.require_reusable if ctx.unit.plain else ctx.require_immutable
+    require(value, ctx.at(node))
 
 
 def _fill_arguments_error(ctx: Context, node: ast.Call) -> Exception:
@@ -183,11 +182,8 @@ def compile_pairs(
     if not isinstance(iteration.item.type, TupleType) or len(iteration.item.type.items) != 2:
         raise subset_error("subset/type", "these items are not (key, value) pairs", "A map is built from (key, value) pairs.",
                       "Write Map({key: value for key in keys}).", ctx.at(node))  # fmt: skip
-    return (
-        iteration.qualifiers,
-        build.tuple_item(iteration.item, 0),
-        apply_hint(build.tuple_item(iteration.item, 1), value_hint),
-    )
+    key, value = build.tuple_item(iteration.item, 0), build.tuple_item(iteration.item, 1)
+    return iteration.qualifiers, key, apply_hint(value, value_hint)
 
 
 def _pairs_of_value(ctx: Context, node: ast.expr, scope: Scope) -> Domain | None:
@@ -195,11 +191,8 @@ def _pairs_of_value(ctx: Context, node: ast.expr, scope: Scope) -> Domain | None
     if is_lazy(ctx, node, scope):
         return None
     value = scope.narrow(ctx.expr(node, scope))
-    return (
-        items_domain(ctx, value, "item")
-        if isinstance(value.type, MapType) or flavour(value.type) == DICT
-        else None
-    )
+    is_table = isinstance(value.type, MapType) or flavour(value.type) == DICT
+    return items_domain(ctx, value, "item") if is_table else None
 
 
 def compile_dict(
@@ -212,9 +205,8 @@ def compile_dict(
     result: Expr = dicts.EMPTY
     for key, value in zip(node.keys, node.values, strict=True):
         if key is not None:
-            result = dicts.put(
-                ctx, result, ctx.expr(key, scope), ctx.expr(value, scope, hint and hint.value), node
-            )
+            value_hint = hint.value if hint else None
+            result = dicts.put(ctx, result, ctx.expr(key, scope), ctx.expr(value, scope, value_hint), node)
             continue
         part = None if is_lazy(ctx, value, scope) else ctx.downcast(ctx.expr(value, scope), scope)
         is_kept = (
@@ -298,10 +290,8 @@ def _has_distinct_keys(loop: For, key: Expr) -> bool:
     if isinstance(domain, MakeSeq) and isinstance(key, Item):
         keys = [build.tuple_item(pair, 0) for pair in domain.items if isinstance(pair, MakeTuple | Literal)]
         literals = {part.value for part in keys if isinstance(part, Literal)}
-        return key == build.tuple_item(Local(loop.name, type=key.tuple.type), 0) and len(domain.items) in (
-            1,
-            len(literals),
-        )
+        are_distinct = len(domain.items) in (1, len(literals))
+        return are_distinct and key == build.tuple_item(Local(loop.name, type=key.tuple.type), 0)
     is_variable = isinstance(key, Local) and key.name == loop.name
     return is_variable and (isinstance(domain, Range) or not isinstance(domain.type, SeqType))
 
@@ -314,7 +304,7 @@ def _unpacked_pairs(
     for key, value in zip(node.keys, node.values, strict=True):
         entry = value if key is None else ast.copy_location(ast.Dict([key], [value]), value)
         qualifiers, pair_key, pair_value = compile_pairs(ctx, entry, scope, hint)
-        pair = MakeTuple((pair_key, pair_value), type=TupleType((pair_key.type, pair_value.type)))
+        pair = build.make_tuple([pair_key, pair_value])
         parts.append(collect(ctx, Domain(qualifiers, pair, ordered=True), SeqType, value))
     iteration = domain_of(ctx, concatenate(ctx, parts, node), scope, node, "pair")
     return iteration.qualifiers, build.tuple_item(iteration.item, 0), build.tuple_item(iteration.item, 1)
@@ -403,9 +393,7 @@ def compile_bag(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType
     at = ctx.at(node)
     if not arguments.positional:
         return Literal(Bag(), type=BagType(NOTHING, None, None), at=at)
-    matches = (
-        [type_ for type_ in options(expected) if isinstance(type_, BagType)] if expected is not None else []
-    )
+    matches = [type_ for type_ in options(expected or NOTHING) if isinstance(type_, BagType)]
     hint = matches[0].item if len(matches) == 1 else None
     iteration = compile_domain(ctx, arguments.positional[0], scope, expected=hint)
     item = apply_hint(iteration.item, hint)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from attrs import evolve
@@ -81,15 +82,8 @@ def compile_method(
     if owner.type == NOTHING:
         return owner
     handler = find_method(owner.type, function.attr)
-    require_flavour(
-        owner.type,
-        ctx.at(node),
-        MUTABLE,
-        RANGE,
-        DICT,
-        UNORDERED,
-        *([VIEW] if function.attr == "isdisjoint" else []),
-    )
+    views = [VIEW] if function.attr == "isdisjoint" else []
+    require_flavour(owner.type, ctx.at(node), MUTABLE, RANGE, DICT, UNORDERED, *views)
     if handler is None:
         classes = [dict if flavour(option) == DICT else type(option) for option in options(owner.type)]
         candidates = [
@@ -137,37 +131,25 @@ def _get(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: Fini
     default = scope.narrow(ctx.expr(node.args[1], scope, type_.value))
     at = ctx.at(node)
 
-    def lookup_in(map_: Expr) -> Callable[[Expr], Expr]:
-        def lookup(option: Expr) -> Expr:
-            coerced = build.try_coerce(option, type_.key)
-            if coerced is None:
-                return (
-                    ctx.template("m[key] if key in m else default", node, m=map_, key=option, default=default)
-                    if build.overlap(option.type, type_.key) or has_strings(option)
-                    else default
-                )
+    def look_up(map_: Expr, option: Expr) -> Expr:
+        if (coerced := build.try_coerce(option, type_.key)) is not None:
             is_present = Member(coerced, map_, type=BOOL, at=at)
             return build.conditional(is_present, Get(map_, coerced, type=type_.value, at=at), default, at)
+        if build.overlap(option.type, type_.key) or has_strings(option):
+            return ctx.template("m[key] if key in m else default", node, m=map_, key=option, default=default)
+        return default
 
-        return lookup
+    def look_up_key(map_: Expr) -> Expr:
+        return ctx.share(key, "key", lambda shared: ctx.each_option(shared, scope, partial(look_up, map_)))
 
-    return ctx.share(
-        owner,
-        "map",
-        lambda map_: ctx.share(key, "key", lambda k: ctx.each_option(k, scope, lookup_in(map_))),
-    )
+    return ctx.share(owner, "map", look_up_key)
 
 
 def _set(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     check_arguments(ctx, node, 2, 2)
     assert isinstance(owner.type, MapType)
-    return compile_put(
-        ctx,
-        owner,
-        convert_key(ctx, ctx.expr(node.args[0], scope, owner.type.key), owner.type.key, scope, node.args[0]),
-        node.args[1],
-        scope,
-    )
+    key = convert_key(ctx, ctx.expr(node.args[0], scope, owner.type.key), owner.type.key, scope, node.args[0])
+    return compile_put(ctx, owner, key, node.args[1], scope)
 
 
 def _update(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:

@@ -44,7 +44,6 @@ from checker.compiler.scope import (
     is_contradictory,
 )
 from checker.compiler.sharing import inner_classes
-from checker.compiler.sources import MISSING
 from checker.compiler.statements import build_branch
 from checker.compiler.targets import split_sequence
 from checker.lang.types import NOTHING, EnumType, NoneType, RecordType, SeqType, TupleType, UnionType
@@ -172,13 +171,9 @@ def _covers_enum(subject: Expr, scope: Scope, tests: list[Condition]) -> bool:
 
 def _chain(cases: list[tuple[Condition, Callable[[], Expr]]], at: Any) -> Expr:
     (test, compile_case), *others = cases
-    if not others:
-        return (
-            compile_case()
-            if not is_contradictory(test.if_true)
-            else Stuck("no case matches", type=NOTHING, at=at)
-        )
-    return build_branch(test, compile_case, lambda: _chain(others, at), at)
+    if others:
+        return build_branch(test, compile_case, lambda: _chain(others, at), at)
+    return Stuck("no case matches", type=NOTHING, at=at) if is_contradictory(test.if_true) else compile_case()
 
 
 def _add_guard(ctx: Context, guard: ast.expr, pattern: CompiledPattern, scope: Scope) -> Condition:
@@ -261,7 +256,7 @@ def _singleton(ctx: Context, node: ast.MatchSingleton, value: Expr, scope: Scope
 
 def _class(ctx: Context, node: ast.MatchClass, value: Expr, scope: Scope) -> CompiledPattern:
     cls = ctx.source.static(node.cls, scope.names)
-    if cls is MISSING or not isinstance(cls, type):
+    if not isinstance(cls, type):
         raise subset_error(
             "subset/pattern",
             "this pattern names something that is not a class",

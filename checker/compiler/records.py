@@ -131,12 +131,8 @@ def _field_value(
     value = ctx.require_reusable(ctx.expr(node, scope, type_), ctx.at(node))
     if type_ is None or (is_hint and not is_subtype(value.type, type_)):
         return value
-    if (
-        isinstance(type_, SetType)
-        and type_.mutable
-        and isinstance(value.type, SetType)
-        and not flavour(value.type)
-    ):
+    is_frozenset = isinstance(value.type, SetType) and not flavour(value.type)
+    if is_frozenset and isinstance(type_, SetType) and type_.mutable:
         value = attrs.evolve(value, type=with_flavour(value.type, MUTABLE))
         ctx.sealed.add(node)
     is_map = isinstance(type_, MapType) and not changeable_classes(type_)
@@ -180,12 +176,15 @@ def _run_constructor(ctx: Context, cls: type[Any], node: ast.Call, scope: Scope)
     frozen_class = record_class(cls)
     types = dict(ctx.unit.records[frozen_class].fields) if frozen_class in ctx.unit.records else {}
 
+    def compile_argument(value: Any) -> Expr:
+        return value if isinstance(value, Expr) else _new_constant(ctx, lambda: value, None, node)
+
     def assign(shared: list[Expr]) -> Expr:
         bound = signature(source.function).bind(
             None, *shared[:count], **dict(zip(arguments.keywords, shared[count:], strict=True))
         )
         bound.apply_defaults()
-        given = {name: value if isinstance(value, Expr) else _new_constant(ctx, lambda value=value: value, None, node) for name, value in bound.arguments.items()}  # type: ignore[misc]  # fmt: skip
+        given = {name: compile_argument(value) for name, value in bound.arguments.items()}
         parts = [
             _field_value(inner, fields[name], (cls, name), types.get(name), Scope(given))
             if name in fields
@@ -205,7 +204,8 @@ def _run_constructor(ctx: Context, cls: type[Any], node: ast.Call, scope: Scope)
 def _assigned_fields(source: Source) -> dict[str, ast.expr] | None:
     """Return the value of each field if a constructor only assigns fields, once each and without reading any."""
     receiver, fields = source.node.args.args[0].arg, {}
-    for statement in source.node.body[bool(ast.get_docstring(source.node)) :]:
+    body = source.node.body[1:] if ast.get_docstring(source.node) else source.node.body
+    for statement in body:
         match statement:
             case ast.Assign([ast.Attribute(ast.Name(owner), name)], value) | ast.AnnAssign(
                 ast.Attribute(ast.Name(owner), name), _, ast.expr() as value
@@ -254,9 +254,8 @@ def _parameters(cls: type[Any]) -> tuple[dict[str, str], list[str]]:
     """Return the field for each parameter of a generated constructor, and the parameters that may be positional."""
     if attrs.has(cls):
         fields = attrs.fields(cls)
-        return {a.alias or a.name: a.name for a in fields}, [
-            a.alias or a.name for a in fields if not a.kw_only
-        ]
+        positional = [a.alias or a.name for a in fields if not a.kw_only]
+        return {a.alias or a.name: a.name for a in fields}, positional
     if cls.__init__ is Shared.__init__:
         return {name: name for name in field_names(cls)}, []
     parameters = signature(cls).parameters.values()
@@ -362,17 +361,14 @@ def evolve_record(ctx: Context, record: Expr, record_node: ast.expr, node: ast.C
             )
             parts.append(((field,), value))
         parts.extend(_kept_fields(ctx, option, record_node, changes))
-        if not is_fixed:
-            return ctx.share(
-                option,
-                "record",
-                lambda old: ctx.unit.make_record(
-                    type_.cls,
-                    [changes.get(name) or Field(old, name, type=part) for name, part in fields.items()],
-                    ctx.at(node),
-                ),
-            )
-        return Update(option, tuple(changes.items()), type=type_, at=option.at) if changes else option
+        if is_fixed:
+            return Update(option, tuple(changes.items()), type=type_, at=option.at) if changes else option
+
+        def rebuild(old: Expr) -> Expr:
+            values = [changes.get(name) or Field(old, name, type=part) for name, part in fields.items()]
+            return ctx.unit.make_record(type_.cls, values, ctx.at(node))
+
+        return ctx.share(option, "record", rebuild)
 
     result = ctx.each_option(record, scope, update)
     ctx.built[node] = parts
@@ -445,21 +441,15 @@ def compile_extend(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteT
 
 
 def _extend_record(
-    ctx: Context,
-    record: Expr,
-    cls: type[Any],
-    arguments: CallArguments,
-    node: ast.Call,
-    scope: Scope,
+    ctx: Context, record: Expr, cls: type[Any], arguments: CallArguments, node: ast.Call, scope: Scope
 ) -> Expr:
     if not isinstance(record.type, RecordType) or is_bytes(record.type):
-        return (
-            record
-            if record.type == NOTHING
-            else Stuck("`extend` is called on a value that is not a record", type=NOTHING, at=record.at)
-        )
+        if record.type == NOTHING:
+            return record
+        return Stuck("`extend` is called on a value that is not a record", type=NOTHING, at=record.at)
     written = python_class(record.type.cls)
-    wider = combined(written, cls) if attrs.has(cls) else written if issubclass(written, cls) else cls
+    subclass = written if issubclass(written, cls) else cls
+    wider = combined(written, cls) if attrs.has(cls) else subclass
     place = Place(f"`{wider.__name__}`", lambda: ctx.at(node))
     type_ = ctx.unit.types.of_class(wider, place)
     assert isinstance(type_, RecordType)
@@ -467,15 +457,11 @@ def _extend_record(
     unknown = next((name for name in arguments.keywords if name not in names), None)
     if unknown is not None:
         raise unknown_field(unknown, wider.__name__, list(names), ctx.at(arguments.keywords[unknown]))
-    old_fields, given = (
-        dict(record.type.fields),
-        {names[name]: value for name, value in arguments.keywords.items()},
-    )
+    old_fields = dict(record.type.fields)
+    given = {names[name]: value for name, value in arguments.keywords.items()}
     parts = ctx.built.setdefault(node, [])
-    parts += [
-        *_kept_fields(ctx, record, arguments.positional[0], given),
-        *(((n,), v) for n, v in given.items()),
-    ]
+    parts += _kept_fields(ctx, record, arguments.positional[0], given)
+    parts += [((name,), value) for name, value in given.items()]
 
     def build_record(reference: Expr) -> Expr:
         values = []

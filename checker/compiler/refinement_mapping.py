@@ -19,11 +19,11 @@ from checker.compiler.ir.traversal import iter_subexpressions
 from checker.compiler.scope import SELF, Binding
 from checker.compiler.type_table import TypeTable
 from checker.frontend.declared import Declaration
-from checker.lang import source as locations
 from checker.lang.errors import SpecError
 from checker.lang.hints import sort_sizes
 from checker.lang.model import constants_of
 from checker.lang.resolve import Resolver
+from checker.lang.source import at_function
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -53,7 +53,7 @@ def compile_mapping(
         problem = error.problem
         if problem.code.startswith("subset/"):
             raise
-        at = problem.at or locations.at_function(function)
+        at = problem.at or at_function(function)
         raise subset_error("subset/refinement", problem.what, problem.why, problem.instead, at) from error
 
 
@@ -66,7 +66,7 @@ def _compile(
             f"the mapping `{function.__name__}` is between models with plain or guessed types",
             "Generated code can include an abstract model only if both have explicit, immutable types.",
             "Check with --engine python.",
-            locations.at_function(function),
+            at_function(function),
         )
     compiler = ModelCompiler(declaration, checks_order=checks_order)
     unit = compiler.unit
@@ -74,7 +74,7 @@ def _compile(
     compiler.state = unit.types.intern(declaration.state)  # type: ignore[assignment]
     ctx, names = compiler.begin_method(function, unit.types.intern(abstract.state))
     bindings: dict[str, Binding] = {names[0]: SELF, names[1]: Local(names[1], type=compiler.state)}
-    at = locations.at_function(function)
+    at = at_function(function)
     value = unit.finish_body(compile_function_body(ctx, entry_scope(bindings), at), names[1:])
     mapping = Function(
         function.__name__, (Variable(names[1], declaration.state),), value, function.__name__, at=at

@@ -215,7 +215,10 @@ def names_behind(ctx: Context, node: ast.Name, scope: Scope) -> frozenset[str]:
 def _keys_in(node: ast.AST) -> Iterator[ast.AST]:
     """Yield the key expressions in a chain of accesses."""
     while isinstance(node, ast.Attribute | ast.Subscript | ast.Call):
-        yield from node.args if isinstance(node, ast.Call) else [node.slice] if hasattr(node, "slice") else []
+        if isinstance(node, ast.Call):
+            yield from node.args
+        elif isinstance(node, ast.Subscript):
+            yield node.slice
         node = node.func if isinstance(node, ast.Call) else node.value
 
 

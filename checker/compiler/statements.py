@@ -103,12 +103,10 @@ def compile_assignment(
     value = ctx.expr(node, scope, type_)
     if isinstance(target, ast.Name):
         if type_ is not None and not (ctx.unit.guessed and changeable_classes(value.type)):
-            is_number = isinstance(type_, IntType)
-            value = (
-                ctx.as_integer(value, scope, node)
-                if is_number
-                else ctx.coerce(value, scope, type_, ctx.at(node))
-            )
+            if isinstance(type_, IntType):
+                value = ctx.as_integer(value, scope, node)
+            else:
+                value = ctx.coerce(value, scope, type_, ctx.at(node))
         if not changeable_classes(value.type):
             return _bind_all(ctx, [(target.id, value)], scope.commit_walrus(), flow)
         binding = edit.evaluate(node, value, target.id)
@@ -168,11 +166,8 @@ def assign_value(
             value, "parts", lambda parts: _bind_all(ctx, destructure(ctx, target, parts, scope), scope, flow)
         )
     edit = Edit(ctx, scope, target, flow.live | used_names([target]))
-    name = edit.keep(
-        edit.new_object("parts", value, sources)
-        if changeable_classes(value.type)
-        else edit.let("parts", value)
-    )
+    is_object = changeable_classes(value.type)
+    name = edit.keep(edit.new_object("parts", value, sources) if is_object else edit.let("parts", value))
     if isinstance(target, ast.Tuple | ast.List):
         statements = _unpacking(edit, target, name)
     else:
@@ -338,9 +333,9 @@ def _if(ctx: Context, node: ast.If, scope: Scope, flow: Flow) -> Expr:
 
 def build_branch(test: Condition, then: Callable[[], Expr], other: Callable[[], Expr], at: Location) -> Expr:
     """Build a conditional from two callbacks that compile its branches, skipping a branch that is unreachable."""
-    if test.value == build.TRUE or is_contradictory(test.if_false):
-        if test.value == build.TRUE:
-            return then()
+    if test.value == build.TRUE:
+        return then()
+    if is_contradictory(test.if_false):
         return build.conditional(test.value, then(), Stuck("unreachable code", type=NOTHING, at=at), at)
     if test.value == build.FALSE:
         return other()

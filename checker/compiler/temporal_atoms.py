@@ -27,10 +27,10 @@ from checker.compiler.scope import SELF, Binding, Scope
 from checker.compiler.sources import Source, plain
 from checker.compiler.temporal_labels import Atom, Mark, StepSelector
 from checker.compiler.unit import Unit
-from checker.lang import source as locations
 from checker.lang.errors import SpecError
 from checker.lang.extensions import substitutions_for
 from checker.lang.introspection import signature
+from checker.lang.source import at_function
 from checker.lang.types import RecordType
 from checker.lang.wrappers import as_written
 
@@ -139,7 +139,7 @@ class LabelCompiler:
         """Return the source of a predicate, converting a lambda to a function definition."""
         owner = _owner(function, type(self.unit.model))
         if getattr(function, "__name__", "") != "<lambda>" or not isinstance(function, FunctionType):
-            return self.unit.source(function, owner, locations.at_function(function))
+            return self.unit.source(function, owner, at_function(function))
         code = function.__code__
         if code not in self._lambdas:
             self._lambdas[code] = lambda_definition(function)
@@ -204,7 +204,7 @@ class _Function:
                     f"`{source.title}` is a method of an object other than the model",
                     "The compiler only knows the constants of this model.",
                     "Write a method of the model, or a lambda that calls a function.",
-                    locations.at_function(inner),
+                    at_function(inner),
                 )
             captured[names.pop(0)] = SELF
         return cls(source, names, captured)

@@ -180,35 +180,24 @@ class TypeTable:
             case TupleType(items=parts):
                 return any(self.is_empty(part) for part in parts)
             case RecordType(fields=fields):
-                entry = self._empty.get(id(type_))
-                if entry is None:
-                    entry = self._empty[id(type_)] = (
-                        type_,
-                        any(self.is_empty(field_type) for _, field_type in fields),
-                    )
-                return entry[1]
+                if id(type_) not in self._empty:
+                    self._empty[id(type_)] = type_, any(self.is_empty(part) for _, part in fields)
+                return self._empty[id(type_)][1]
             case _:
                 return False
 
     def is_ambiguous(self, type_: FiniteType) -> bool:
         """True if a type contains a union of which Python may take values of two options for equal."""
-        entry = self._mixed.get(id(type_))
-        if entry is None:
+        if id(type_) not in self._mixed:
             parts = options(type_)
             is_mixed = {BoolType, IntType} <= set(map(type, parts)) or sum(map(is_string, parts)) > 1
             # Elsewhere, it is enough to refuse comparisons of tuples.
             if isinstance(type_, SetType | BagType):
-                tuples = [
-                    part
-                    for part in options(type_.item)
-                    if is_named_tuple(part) or isinstance(part, TupleType)
-                ]
+                items = options(type_.item)
+                tuples = [item for item in items if is_named_tuple(item) or isinstance(item, TupleType)]
                 is_mixed = len({len(direct_parts(part)) for part in tuples}) < len(tuples)
-            entry = self._mixed[id(type_)] = (
-                type_,
-                is_mixed or any(map(self.is_ambiguous, direct_parts(type_))),
-            )
-        return entry[1]
+            self._mixed[id(type_)] = type_, is_mixed or any(map(self.is_ambiguous, direct_parts(type_)))
+        return self._mixed[id(type_)][1]
 
     def check_class(self, type_: FiniteType) -> None:
         """Reject the class of a record or Enum type if the compiler cannot represent its instances."""

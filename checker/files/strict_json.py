@@ -112,7 +112,9 @@ def _find_placeholder(value: Any) -> _Placeholder | None:
     """Return the first placeholder nested in a value, if any."""
     if isinstance(value, _Placeholder):
         return value
-    parts = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    if not isinstance(value, dict | list):
+        return None
+    parts = value.values() if isinstance(value, dict) else value
     return next((placeholder for part in parts if (placeholder := _find_placeholder(part)) is not None), None)
 
 

@@ -245,7 +245,6 @@ def _parse_value(text: str, offset: int, kind: FiniteType) -> Any:
     """Parse `text`, which starts at `offset` in the assignment, as a value of the given type."""
     word = text.strip()
     start = offset + (len(text) - len(text.lstrip()) if word else 0)
-    mismatch = _ParseError(kind, start, start + len(word))
     match kind:
         case IntType():
             if re.fullmatch(r"[-+]?\d+(_\d+)*", word):
@@ -286,9 +285,7 @@ def _parse_value(text: str, offset: int, kind: FiniteType) -> Any:
             parts = _split_items(word, start, "()")
             if len(parts) == len(items):
                 return tuple(_parse_value(*part, item) for part, item in zip(parts, items, strict=True))
-        case _:
-            pass
-    raise mismatch
+    raise _ParseError(kind, start, start + len(word))
 
 
 def _split_items(word: str, start: int, brackets: str, separator: str = ",") -> list[tuple[str, int]]:
@@ -298,8 +295,11 @@ def _split_items(word: str, start: int, brackets: str, separator: str = ",") -> 
     items: list[tuple[str, int]] = []
     depth = item_start = 0
     for index, letter in enumerate(re.sub(_QUOTED, lambda string: "_" * len(string[0]), word)):
-        depth += (letter in "([{") - (letter in ")]}")
-        if letter == separator and depth == 0:
+        if letter in "([{":
+            depth += 1
+        elif letter in ")]}":
+            depth -= 1
+        elif letter == separator and depth == 0:
             items.append((word[item_start:index], start + item_start))
             item_start = index + 1
     if word[item_start:].strip():

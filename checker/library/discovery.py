@@ -83,7 +83,10 @@ def find(spec: str) -> type[Model[Any]]:
 
     Raises CallError for an unknown name, and SpecError for a file that fails to import.
     """
-    return _find_in_file(spec) if is_path(spec) else _find_in_library(spec)
+    if is_path(spec):
+        return model_in(load_file(Path(file_and_name(spec)[0]), spec), spec)
+    spec_imports.install()
+    return _find_by_source(spec) or _find_by_importing(spec)
 
 
 def with_variants(spec: str) -> list[tuple[str, type[Model[Any]]]]:
@@ -99,15 +102,14 @@ def list_variants(spec: str, cls: type[Model[Any]]) -> list[tuple[str, type[Mode
     """Return the name and class of each direct variant of `cls`, which was loaded from `spec`."""
     if not is_path(spec):
         return [(entry.id, entry.cls) for entry in library()[0] if entry.variant_of is cls]
-    file = spec.rpartition(":")[0] if ".py:" in spec else spec
+    file, _ = file_and_name(spec)
     models = concrete_models(sys.modules[cls.__module__])
     return [(f"{file}:{other.__name__}", other) for other in models if variant_of(other) is cls]
 
 
 def is_path(spec: str) -> bool:
     """True if a spec name is a file path and not a library id."""
-    file = spec.rpartition(":")[0] if ".py:" in spec else spec
-    return file.endswith(".py") or "/" in spec or os.sep in spec
+    return file_and_name(spec)[0].endswith(".py") or "/" in spec or os.sep in spec
 
 
 def on_command_line(text: str, start: int = 0, end: int | None = None) -> Location:
@@ -146,11 +148,6 @@ def _module_names(*package: str) -> Iterator[str]:
 
 def _file_of(module: str) -> str:
     return str(SPECS.joinpath(*module.split(".")[2:]).with_suffix(".py"))
-
-
-def _find_in_library(spec: str) -> type[Model[Any]]:
-    spec_imports.install()
-    return _find_by_source(spec) or _find_by_importing(spec)
 
 
 def _find_by_source(spec: str) -> type[Model[Any]] | None:
@@ -245,10 +242,6 @@ def _roles(cls: type[Any]) -> frozenset[str]:
 
 
 # -- files --
-
-
-def _find_in_file(spec: str) -> type[Model[Any]]:
-    return model_in(load_file(Path(file_and_name(spec)[0]), spec), spec)
 
 
 def file_and_name(spec: str) -> tuple[str, str]:

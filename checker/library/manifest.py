@@ -39,9 +39,8 @@ def instances() -> list[Expected]:
 
 def read_table(name: str) -> list[dict[str, Any]]:
     """Return the entries of one of the manifest's tables, in file order."""
-    entries: list[dict[str, Any]] = _parse(Path(ROOT, "specs", "models.toml").read_text(encoding="utf-8"))[
-        name
-    ]
+    text = Path(ROOT, "specs", "models.toml").read_text(encoding="utf-8")
+    entries: list[dict[str, Any]] = _parse(text)[name]
     return deepcopy(entries)
 
 

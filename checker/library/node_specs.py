@@ -17,7 +17,7 @@ from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError
 from checker.lang.hints import field_hints, type_arguments
 from checker.lang.node_handlers import parts_of
-from checker.lang.node_steps import with_copied_states as with_copied_states
+from checker.lang.node_steps import with_copied_states
 from checker.lang.protocol import N
 from checker.lang.system_cluster import TimedCluster
 from checker.library.constants import instantiate, name_in

@@ -195,14 +195,16 @@ class SpecMachine(RuleBasedStateMachine):
         for predicate, states in (*checks, *steps):
             if not holds_out_of_bounds(predicate, fault, *states):
                 self.calls, self.current = (*self.calls, self.system.describe(action, arguments)), after
-                raise AssertionError(
-                    self._format_failure(predicate.name, _find_docstring(self.declaration, predicate.name))
-                )
+                raise self._violation_error(predicate)
 
     def _assert_holds(self, predicate: Predicate, *states: State) -> None:
         if not predicate.holds(*states):
-            description = _find_docstring(self.declaration, predicate.name)
-            raise AssertionError(self._format_failure(predicate.name, description))
+            raise self._violation_error(predicate)
+
+    def _violation_error(self, predicate: Predicate) -> AssertionError:
+        properties = (*self.declaration.properties, *self.declaration.lemmas)
+        description = next(prop.doc for prop in properties if prop.name == predicate.name)
+        return AssertionError(self._format_failure(predicate.name, description))
 
     def _format_failure(self, name: str, description: str) -> str:
         steps = "\n".join(f"{index:4}  {call}" for index, call in enumerate(self.calls))
@@ -234,8 +236,8 @@ def state_machine(
         "nothing_is_enabled": precondition(SpecMachine.is_stuck)(rule()(_rest)),
     }
     for index, action in enumerate(declaration.actions):
-        clashes = action.name in body or hasattr(RuleBasedStateMachine, action.name)
-        name = f"action_{action.name}" if clashes or hasattr(SpecMachine, action.name) else action.name
+        clashes = action.name in body or hasattr(SpecMachine, action.name)
+        name = f"action_{action.name}" if clashes else action.name
         body[name] = _build_rule(index, name)
     return type(f"{declaration.name}Machine", (SpecMachine,), body)
 
@@ -282,8 +284,3 @@ def _build_rule(action: int, title: str) -> Any:
     make_rule: Any = rule
     enabled: Callable[[Any], bool] = lambda machine: machine.is_enabled(action)  # noqa: E731
     return precondition(enabled)(make_rule(**{CHOICE: arguments})(step))
-
-
-def _find_docstring(declaration: Declaration, name: str) -> str:
-    properties = (*declaration.properties, *declaration.lemmas)
-    return next(prop.doc for prop in properties if prop.name == name)

@@ -69,8 +69,7 @@ def _find_import_hook() -> Any:
 def _get_recent(module: str) -> MutableSequence[Any]:
     """Return the results that a module of Quorate has recorded in the current test; empty if it is not imported."""
     hook = _find_import_hook()
-    results: MutableSequence[Any] = getattr(hook and hook.find_own_module(module), "recent", [])
-    return results
+    return getattr(hook.find_own_module(module), "recent", []) if hook else []
 
 
 def _add_section(report: pytest.TestReport, title: str, text: str) -> None:

@@ -490,9 +490,7 @@ def _quantifier(evaluator: Evaluator, node: nodes.Quantifier) -> Evaluate:
 
 def _comprehension(evaluator: Evaluator, node: nodes.Comprehension) -> Evaluate:
     bindings, element = compile_qualifiers(evaluator, node.qualifiers), evaluator.compile(node.element)
-    make: Any = (
-        tuple if isinstance(node.type, SeqType) else Bag if isinstance(node.type, BagType) else frozenset
-    )
+    make: Any = {SeqType: tuple, BagType: Bag}.get(type(node.type), frozenset)
     return lambda env: make([element(env) for _ in bindings(env)])
 
 

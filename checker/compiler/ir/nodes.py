@@ -22,8 +22,8 @@ semantics of each node, and must in turn agree with CPython running the spec.
 
 from __future__ import annotations
 
+import typing
 from typing import Any
-from typing import Literal as OneOf
 
 from attrs import field, frozen
 
@@ -162,7 +162,7 @@ class Less(_Node):
 class Arithmetic(_Node):
     """Integer arithmetic with Python's semantics: `//` and `%` round down, and are stuck on a zero divisor."""
 
-    operator: OneOf["+", "-", "*", "//", "%", "**"]
+    operator: typing.Literal["+", "-", "*", "//", "%", "**"]
     left: Expr
     right: Expr
 
@@ -171,7 +171,7 @@ class Arithmetic(_Node):
 class Extreme(_Node):
     """The minimum or maximum of one or more integers or integer tuples."""
 
-    which: OneOf["min", "max"]
+    which: typing.Literal["min", "max"]
     operands: tuple[Expr, ...]
 
 
@@ -338,7 +338,7 @@ class MakeSet(_Node):
 class SetOperation(_Node):
     """The union, intersection, difference or symmetric difference of two sets of the same type."""
 
-    operator: OneOf["|", "&", "-", "^"]
+    operator: typing.Literal["|", "&", "-", "^"]
     left: Expr
     right: Expr
 
@@ -427,7 +427,7 @@ class BagRemove(_Node):
 class BagOperation(_Node):
     """The multiset sum or difference of two bags of the same type."""
 
-    operator: OneOf["+", "-"]
+    operator: typing.Literal["+", "-"]
     left: Expr
     right: Expr
 
@@ -487,7 +487,7 @@ Qualifier = For | Where | With
 class Quantifier(_Node):
     """Python's `all` or `any`: true if the body holds in every iteration of the clauses, or in at least one."""
 
-    kind: OneOf["all", "any"]
+    kind: typing.Literal["all", "any"]
     qualifiers: tuple[Qualifier, ...]
     body: Expr
 
@@ -523,7 +523,7 @@ class Aggregate(_Node):
     is none. For `count`, `body` is None.
     """
 
-    which: OneOf["sum", "min", "max", "count"]
+    which: typing.Literal["sum", "min", "max", "count"]
     qualifiers: tuple[Qualifier, ...]
     body: Expr | None
     default: Expr | None = None

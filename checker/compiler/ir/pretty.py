@@ -59,7 +59,7 @@ StackEntry = tuple[int, bool, Doc]
 """An entry of the layout stack: the indentation, whether the group is flat, and the document."""
 
 
-def render_doc(doc: Doc, indent: int = 0, width: int = WIDTH) -> str:
+def render_doc(doc: Doc, indent: int = 0) -> str:
     """Render a document as text, starting at column `indent`."""
     out: list[str] = []
     column = indent
@@ -75,7 +75,7 @@ def render_doc(doc: Doc, indent: int = 0, width: int = WIDTH) -> str:
             case Indent(content=content):
                 work.append((margin + 2, flat, content))
             case Group(content=content):
-                work.append((margin, flat or _fits(content, width - column, work), content))
+                work.append((margin, flat or _fits(content, WIDTH - column, work), content))
             case Line(flat=text) if flat:
                 out.append(text)
                 column += len(text)

@@ -1,7 +1,7 @@
 """Prints the IR as compact, deterministic text in mathematical notation.
 
 The text is for `quorate compile SPEC --show ir` and for golden tests, and is never parsed. Types appear on
-parameters and, if `coercions` is set, on every coercion (`value :> type`). Source locations are omitted.
+parameters. Coercions and source locations are omitted.
 
 Each node class has a handler that returns a document and its precedence. The printer adds parentheses where
 the context requires a higher precedence.
@@ -22,7 +22,7 @@ from checker.lang.values import Bag, Map, order
 Definition = Function | Transition | Predicate | Marking
 
 
-def format_program(program: Program, *, coercions: bool = False) -> str:
+def format_program(program: Program) -> str:
     """Format a whole program: constants, state, actions and predicates, then functions."""
     blocks = [f"model {program.name}"]
     if program.constants:
@@ -32,7 +32,7 @@ def format_program(program: Program, *, coercions: bool = False) -> str:
     fields = [f"  {name}: {type_}" for name, type_ in program.state.fields]
     blocks.append("\n".join([f"state {program.state}", *fields]))
     blocks += [
-        format_definition(definition, coercions=coercions)
+        format_definition(definition)
         for section in (
             program.initial,
             program.actions,
@@ -48,9 +48,9 @@ def format_program(program: Program, *, coercions: bool = False) -> str:
     return "\n\n".join(blocks) + "\n"
 
 
-def format_definition(definition: Definition, *, coercions: bool = False, mark: Expr | None = None) -> str:
+def format_definition(definition: Definition, *, mark: Expr | None = None) -> str:
     """Format one function, action, predicate or step-labelling rule. The node `mark` is highlighted as `⟦…⟧`."""
-    printer = Printer(coercions=coercions, mark=mark)
+    printer = Printer(mark=mark)
     lines = [_heading(definition, printer)]
     if isinstance(definition, Transition):
         for index, guard in definition.guards:
@@ -70,9 +70,9 @@ def _conditions(marking: Marking, printer: Printer) -> list[str]:
     return [fixed, "  where " + render_doc(printer.top_level(marking.where), 2).lstrip()]
 
 
-def format_expression(node: Expr, *, coercions: bool = False) -> str:
+def format_expression(node: Expr) -> str:
     """Format a single expression."""
-    return render_doc(Printer(coercions=coercions).top_level(node))
+    return render_doc(Printer().top_level(node))
 
 
 def _heading(definition: Definition, printer: Printer) -> str:
@@ -155,8 +155,7 @@ Handler = Callable[["Printer", Any], tuple[int, Doc]]
 class Printer:
     """Converts IR expressions to pretty-printer documents."""
 
-    def __init__(self, *, coercions: bool = False, mark: Expr | None = None) -> None:
-        self.coercions = coercions
+    def __init__(self, *, mark: Expr | None = None) -> None:
         self.mark = mark
 
     def top_level(self, node: Expr) -> Doc:
@@ -183,7 +182,7 @@ class Printer:
         """Format a left-associative binary operation. Comparisons are non-associative."""
         return level, Group(
             (
-                self.operand(left, level + (level == COMPARE)),
+                self.operand(left, level + 1 if level == COMPARE else level),
                 f" {operator}",
                 Line(),
                 self.operand(right, level + 1),
@@ -278,8 +277,6 @@ def _update(p: Printer, node: nodes.Update) -> tuple[int, Doc]:
 
 
 def _coerce(p: Printer, node: nodes.Coerce) -> tuple[int, Doc]:
-    if p.coercions:
-        return SUM, (p.operand(node.value, PRODUCT), f" :> {_format_type(node.type)}")
     if node.value is p.mark:
         return ATOM, p.operand(node.value, LOOSE)
     return HANDLERS[type(node.value)](p, node.value)

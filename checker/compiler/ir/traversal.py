@@ -45,7 +45,8 @@ def iter_subexpressions(node: Expr) -> Iterator[Expr]:
     """Yield an expression and all its subexpressions in pre-order."""
     pending = [node]  # with recursive generators, each node would cost time in proportion to its depth
     while pending:
-        yield (current := pending.pop())
+        current = pending.pop()
+        yield current
         pending += reversed([*operands(current)])
 
 

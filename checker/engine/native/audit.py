@@ -43,9 +43,7 @@ class Audit:
         self._length = 0
         self._seen: set[Words] = set()
         self._spent = 0.0
-        self._starts = [
-            listed.words for listed in host.library.initials() if listed.bound == 0
-        ]  # fmt: skip
+        self._starts = [listed.words for listed in host.library.initials() if listed.bound == 0]
 
     def run_until(self, until: float, elapsed: float) -> None:
         """Audit states until the deadline `until` (in `time.monotonic`) or until the audit's time share is used up."""
@@ -73,9 +71,10 @@ class Audit:
         """Continue the random walk to a state that has not been audited yet. Return None if none is found."""
         for _ in range(MAX_WALK_LENGTH):
             words = self._step()
-            if words is None or words not in self._seen:
-                if words is not None:
-                    self._seen.add(words)
+            if words is None:
+                break
+            if words not in self._seen:
+                self._seen.add(words)
                 return words
         return None
 

@@ -86,11 +86,9 @@ class TraceBuilder:
             raise self._missing_step_error(stored[-1], before)
         last_step = next((step for step in steps if shows(before, step[2])), None)
         if last_step is None:
-            raise (
-                self._mismatch_error(stored[-1], before)
-                if form is None
-                else self._mismatch_error(form, steps[0][2])
-            )
+            if form is None:
+                raise self._mismatch_error(stored[-1], before)
+            raise self._mismatch_error(form, steps[0][2])
         action, arguments, successor = last_step
         return (*moves, Move(successor, action, arguments))
 

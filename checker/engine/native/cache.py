@@ -116,7 +116,8 @@ def find(unit: Unit, compiler: Compiler) -> Path | None:
     with suppress(OSError):
         cached = folder() / unit.file_name(compiler)
         if _is_complete(cached):
-            _touch(cached)
+            with suppress(OSError):  # the cache may be read-only
+                cached.touch()
             return cached
     return None
 
@@ -274,13 +275,6 @@ def _writable_folder() -> Path:
         atexit.register(shutil.rmtree, fallback, ignore_errors=True)
         _temporary.append(fallback)
     return _temporary[0]
-
-
-def _touch(path: Path) -> None:
-    try:
-        path.touch()
-    except OSError:
-        return  # read-only cache
 
 
 def _evict(cache: Path) -> None:

@@ -78,8 +78,9 @@ def compiled(
         cache.build_ahead(LASSO_SEARCH, evolve(compiler, quick=False))
     is_shared = declaration.first is None and (letters is None or not declaration.temporal)
     key = _mutant_key(declaration, sorts, compiler) if is_shared else None
-    key = key and (key, letters is None, checks_order)
-    if key is not None and key in _last_mutant:
+    if key is not None:
+        key = key, letters is None, checks_order
+    if key in _last_mutant:
         return _select_mutant(_last_mutant[key], declaration)
     program, warnings = compile_for_search(declaration, letters, checks_order=checks_order)
     if widest is not None and letters is None and declaration.first is None and not warnings:
@@ -159,7 +160,6 @@ def native_model(
     unit = model_unit(code.text, program.name) if is_quick else whole
     path = cache.build(unit, evolve(compiler, quick=is_quick))
 
-    bounds = {text: number for number, text in enumerate(code.packed.bounds, start=1)}
     loaded = _load(path, first, code.codec, limits)
     for name, _, value in program.constants:
         if name == RUNNING_MUTANT:
@@ -169,7 +169,7 @@ def native_model(
     return NativeModel(
         loaded,
         code.codec,
-        bounds,
+        code.packed.bounds,
         code.always,
         code.steps,
         code.sometimes,

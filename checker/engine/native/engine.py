@@ -198,9 +198,9 @@ class NativeSearch:
 
     def _poll_budgets(self) -> Diagnostic | None:
         """Report progress and check the budgets when due. If one has run out, stop the search and return why."""
-        if (most := self.meter.budget.max_escapes) is not None and self.host.escaped.total() > most:
+        if (limit := self.meter.budget.max_escapes) is not None and self.host.escaped.total() > limit:
             self.running.call("stop")
-            return Diagnostic(StopReason.STATE_LIMIT, f"the budget of {most} steps in CPython ran out")
+            return Diagnostic(StopReason.STATE_LIMIT, f"the budget of {limit} steps in CPython ran out")
         if not self.meter.due():
             return None
         progress = self.running.progress()
@@ -248,19 +248,17 @@ class NativeSearch:
 
         Raises SpecError instead if the spec is at fault.
         """
-        try:
+        with suppress(OutOfBudget):
             for state in self.system.initial():
                 self.meter.poll()
                 fault = self.system.fault(state, None)
                 if fault is not None:
                     raise self.system.not_in_type(fault, state, None, -1, ())
-        except OutOfBudget:
-            pass
         return CannotStart()
 
     def _require_initial_state(self) -> None:
         """Raise SpecError if there is no initial state, because every property would hold vacuously."""
-        for state in self.system.initial():
+        if (state := next(iter(self.system.initial()), None)) is not None:
             raise InternalError(f"generated code does not produce the initial state {state!r}")
 
     def _stopped(self, reason: Reason, stopped: Diagnostic | None) -> Diagnostic | None:

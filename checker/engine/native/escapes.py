@@ -41,7 +41,7 @@ def explain_escapes(
     name = max(sorted(host.examples), key=counts.__getitem__)
     tracer = _Tracer(compile_for_search(declaration, checks_order=checks_order)[0])
     at, reason = tracer.find_escape(name, [host.codec.decode(words) for words in host.examples[name]])
-    at = at and source.origin_of(at)
+    at = source.origin_of(at) if at else None
     line = f" at {at}, `{source.line_text(at.file, at.line).strip()}`" if at else ""
     text = (
         f"CPython ran `{name}` {counts[name]:,} times, which is exact but much slower. "

@@ -27,8 +27,8 @@ from checker.lang.types import SortType
 class Generated:
     """The C source of a model, and the numbering that it uses.
 
-    Actions and the properties of each kind are numbered from 0 in the order of their names here. Bounds are
-    numbered from 1 in the order of `packed.bounds`. `always` includes lemmas.
+    Actions and the properties of each kind are numbered from 0 in the order of their names here. `always`
+    includes lemmas.
     """
 
     text: str

@@ -14,7 +14,7 @@ from enum import IntEnum
 from threading import Thread
 from typing import Any
 
-from attrs import define, field, frozen
+from attrs import define, field
 
 from checker.engine.native.bits import bits_of, words_for, words_of
 from checker.engine.native.cycles.search import exists, find, find_bottom_components
@@ -69,14 +69,6 @@ class BuildStatus(IntEnum):
 STATIC_ASSERTS = static_asserts({"GraphView": GraphView}, {"GRAPH_": BuildStatus})
 
 
-@frozen
-class Widths:
-    """Number of 64-bit words in a label, for its state predicates (atoms) and for its step classes (marks)."""
-
-    atom_words: int
-    mark_words: int
-
-
 @contextmanager
 def native_graph(search: FinishedSearch) -> Iterator[NativeGraph]:
     """Build the state graph of a search, and free it when the `with` block ends.
@@ -122,18 +114,19 @@ class NativeGraph:
 
     def _answer_escapes(self) -> None:
         """Compute in CPython the steps and atoms that generated code could not."""
-        search, widths = self.search, self.widths
+        search = self.search
+        atom_words, mark_words = words_for(len(search.letters.atoms)), words_for(search.letters.beyond + 1)
         for number in range(self.escapes):
             search.meter.poll()
             buffer = search.library.allocate()
             action = self.call_checked("answer", number, buffer)
             state = search.host.codec.decode(tuple(buffer))
             if action == search.library.facts.actions:
-                self.call_checked("atoms", words_of(search.letters.atoms_of(state), widths.atom_words))
+                self.call_checked("atoms", words_of(search.letters.atoms_of(state), atom_words))
                 continue
             for words, marks in search.steps_of(state):
                 packed = None if words is None else search.library.packed(words)
-                self.call_checked("offer", packed, words_of(marks, widths.mark_words))
+                self.call_checked("offer", packed, words_of(marks, mark_words))
 
     def _begin(self) -> None:
         if self._graph:
@@ -205,12 +198,6 @@ class NativeGraph:
     # -- queries --
 
     @property
-    def widths(self) -> Widths:
-        """The size of the graph's labels."""
-        letters = self.search.letters
-        return Widths(words_for(len(letters.atoms)), words_for(letters.beyond + 1))
-
-    @property
     def states(self) -> int:
         """Number of states."""
         return int(self.view.states)
@@ -271,7 +258,7 @@ class NativeGraph:
 
     def ever(self) -> tuple[int, int]:
         """Return the atoms that are true in some state, and those true in every state, as bit sets."""
-        words = self.widths.atom_words
+        words = words_for(len(self.search.letters.atoms))
         some, every = (c_uint64 * words)(), (c_uint64 * words)()
         self.call("ever", some, every)
         return bits_of(some[:]), bits_of(every[:]) & (1 << len(self.search.letters.atoms)) - 1
@@ -284,17 +271,13 @@ class NativeGraph:
 
     def has(self, automaton: Automaton, fair: Sequence[Constraint]) -> bool:
         """True if the automaton accepts some fair lasso of the graph."""
-        return exists(*self._lasso_arguments(automaton, fair), **self._budget())
+        automaton = restrict_to_bounds(automaton, self.search.letters, False)
+        return exists(self.view, automaton, fair, **self._budget())
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False) -> Path | None:
         """Return a short fair lasso that the automaton accepts, or None. Raises OutOfBudget."""
-        return find(*self._lasso_arguments(automaton, fair, beyond=beyond), **self._budget())
-
-    def _lasso_arguments(
-        self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False
-    ) -> tuple[GraphView, Automaton, Sequence[Constraint]]:
-        """Return the arguments of a lasso search in this graph."""
-        return self.view, restrict_to_bounds(automaton, self.search.letters, beyond), fair
+        automaton = restrict_to_bounds(automaton, self.search.letters, beyond)
+        return find(self.view, automaton, fair, **self._budget())
 
     def _budget(self) -> Any:
         """Return the budget arguments of a lasso search."""

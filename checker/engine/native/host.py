@@ -17,9 +17,6 @@ from checker.engine.native.library import Kind, Library, Offer, SearchHandle, Wo
 from checker.engine.search.bounds import bound_text, holds_out_of_bounds
 from checker.engine.search.system import Arguments, Predicate, State, System
 from checker.lang.errors import SpecError
-from checker.lang.types import Fault
-
-__all__ = ["Codec", "Definition", "Host", "Predicates"]
 
 
 class Codec(Protocol):
@@ -147,15 +144,11 @@ class Host:
         if fault is not None:
             if fault.bound is None or state is None:
                 raise self.system.not_in_type(fault, successor, state, action, arguments)
-            return self.number_of(fault), (0,) * self.library.facts.words
+            return self.bounds[bound_text(fault)], (0,) * self.library.facts.words
         words = self.codec.encode(successor)
         assert words is not None, "a valid state must fit the native state layout"
         inside = self.system.inside(successor)
         return (0 if inside else self.library.facts.bounds + 1), words
-
-    def number_of(self, fault: Fault) -> int:
-        """Return the number by which the generated code reports the bound that `fault` exceeds."""
-        return self.bounds[bound_text(fault)]
 
     def holds(self, kind: Kind, number: int, states: Sequence[State]) -> bool:
         """Evaluate a predicate in CPython."""

@@ -12,7 +12,7 @@ from functools import partial
 from attrs import define
 
 from checker.engine.native.behaviour import TraceBuilder
-from checker.engine.native.host import Codec, Definition, Host, Predicates
+from checker.engine.native.host import Host
 from checker.engine.native.library import STUCK, STUTTERING, BoundHit, Kind, SearchHandle, Words
 from checker.engine.search.behaviour import TraceGoal, refutes, refutes_step, satisfies
 from checker.engine.search.bounds import BOUNDARY, bound_text, describe_bound
@@ -37,27 +37,12 @@ class ResultReader:
     symmetry: Symmetry | None
     meter: Meter
 
-    @property
-    def codec(self) -> Codec:
-        """The codec for packed states."""
-        return self.host.codec
-
-    @property
-    def system(self) -> Definition:
-        """The reference system."""
-        return self.host.system
-
-    @property
-    def predicates(self) -> Predicates:
-        """The predicates that the search checked."""
-        return self.host.predicates
-
     # -- counts --
 
     def actions(self) -> dict[str, ActionCount]:
         """Return how often each action was taken and how many new states it found."""
         totals = self.running.actions()[:-1]
-        names = self.system.action_names
+        names = self.host.system.action_names
         return {name: ActionCount(*counts) for name, counts in zip(names, totals, strict=True)}
 
     def bounds(self) -> tuple[BoundReached, ...]:
@@ -76,14 +61,14 @@ class ResultReader:
         """Describe a bound and the first step that exceeded it; `text` is None for the boundary."""
         kind, bound = ("boundary", BOUNDARY) if text is None else ("type", text)
         if hit.depth <= 1:
-            return BoundReached(kind, bound, hit.times, self.system.describe(-1, ()), hit.depth)
-        before = self.codec.decode(hit.parent)
-        for arguments, successor in self.system.transitions(hit.action, before):
-            fault = self.system.fault(successor, before)
-            exceeded = not self.system.inside(successor) if fault is None else text == bound_text(fault)
+            return BoundReached(kind, bound, hit.times, self.host.system.describe(-1, ()), hit.depth)
+        before = self.host.codec.decode(hit.parent)
+        for arguments, successor in self.host.system.transitions(hit.action, before):
+            fault = self.host.system.fault(successor, before)
+            exceeded = not self.host.system.inside(successor) if fault is None else text == bound_text(fault)
             if exceeded and (fault is None) == (text is None):
                 return describe_bound(
-                    fault, hit.times, self.system.describe(hit.action, arguments), hit.depth
+                    fault, hit.times, self.host.system.describe(hit.action, arguments), hit.depth
                 )
         raise InternalError(f"no step of action {hit.action} exceeds the bound {text} from {before!r}")
 
@@ -94,7 +79,7 @@ class ResultReader:
         with self.meter.grace_period():
             violations = list(self._violations())
             if deadlock:
-                predicate = Predicate(DEADLOCK, lambda state: not is_deadlock(self.system, state))
+                predicate = Predicate(DEADLOCK, lambda state: not is_deadlock(self.host.system, state))
                 deadlocks = self._rebuild_witness(Kind.DEADLOCK, STUCK, predicate, refutes)
                 violations += self._with_fallback(Kind.DEADLOCK, STUCK, predicate, deadlocks)
         return tuple(sorted(violations, key=lambda violation: violation.depth))
@@ -107,7 +92,7 @@ class ResultReader:
         """
         witnesses: list[Violation] = []
         with self.meter.grace_period(GRACE_S), self.meter.share(2):
-            for number, predicate in self.predicates.of(Kind.SOMETIMES):
+            for number, predicate in self.host.predicates.of(Kind.SOMETIMES):
                 depth = self._witness(Kind.SOMETIMES, number)[0]
                 try:
                     if traces:
@@ -124,15 +109,17 @@ class ResultReader:
         depth, first = self._witness(Kind.DEADLOCK, STUTTERING)
 
         def behaviour() -> tuple[Move, ...]:
-            shows = satisfies(Predicate("stuttering", partial(only_stutters, self.system)))
+            shows = satisfies(Predicate("stuttering", partial(only_stutters, self.host.system)))
             return self.rebuilder.trace_to(self._trace(first[0], depth), shows)
 
-        return StutteringRecorder(states, set(actions), depth).summarise(self.system, self.meter, behaviour)
+        return StutteringRecorder(states, set(actions), depth).summarise(
+            self.host.system, self.meter, behaviour
+        )
 
     def _violations(self) -> Iterable[Violation]:
         """Yield the violations of state invariants, then those of step properties."""
         for kind, is_refuted in ((Kind.ALWAYS, refutes), (Kind.STEP, refutes_step)):
-            for number, predicate in self.predicates.of(kind):
+            for number, predicate in self.host.predicates.of(kind):
                 violations = self._rebuild_witness(kind, number, predicate, is_refuted)
                 yield from self._with_fallback(kind, number, predicate, violations)
 
@@ -156,14 +143,9 @@ class ResultReader:
         behaviour: tuple[Move, ...]
         if not predicate.needs_witness:
             behaviour = ()
-        elif self.running.overflows(kind, number):
-            behaviour = self.rebuilder.trace_with_step(
-                self._trace(states[0], depth - 1), None, shows(predicate)
-            )
-        elif kind is Kind.STEP:
-            behaviour = self.rebuilder.trace_with_step(
-                self._trace(states[0], depth - 1), states[1], shows(predicate)
-            )
+        elif (overflows := self.running.overflows(kind, number)) or kind is Kind.STEP:
+            stored, last = self._trace(states[0], depth - 1), None if overflows else states[1]
+            behaviour = self.rebuilder.trace_with_step(stored, last, shows(predicate))
         else:
             behaviour = self.rebuilder.trace_to(self._trace(states[0], depth), shows(predicate))
         yield Violation(predicate.name, behaviour)
@@ -173,10 +155,8 @@ class ResultReader:
 
     def _trace(self, words: Words, depth: int) -> list[Words]:
         """Return the path of stored states to a state. Raises OutOfBudget if time runs out."""
-        stored = self.running.trace(words, depth, self.meter.seconds_left())
-        while stored is None:
+        while (stored := self.running.trace(words, depth, self.meter.seconds_left())) is None:
             self.meter.poll()
-            stored = self.running.trace(words, depth, self.meter.seconds_left())
         return stored
 
     @property

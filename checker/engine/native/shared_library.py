@@ -17,7 +17,7 @@ from checker.compiler.ir.narrower import is_narrower
 from checker.compiler.ir.program import Program
 from checker.engine.declare import declare
 from checker.engine.native.emit.value import INT32_MAX
-from checker.engine.native.layout.bounds import BoundSite, list_limits
+from checker.engine.native.layout.bounds import BoundSite, list_limits, number_bounds
 from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.search_program import compile_for_search
 from checker.engine.search.options import WidestInstance
@@ -56,16 +56,12 @@ def plan_sharing(program: Program, widest: WidestInstance, sorts: Sequence[SortT
     values = {name: value for name, _, value in program.constants}
     limits = [values[name] for name in widest.variables]
     limits += [site.limit or 0 for sites in own.values() for site in sites]
-    if (
-        any(_describe(own[owner]) != _describe(wide[owner]) for owner in wide)
-        or max(map(abs, limits)) >= INT32_MAX
-    ):
+    is_alike = all(_describe(own[owner]) == _describe(wide[owner]) for owner in wide)
+    if not is_alike or max(map(abs, limits)) >= INT32_MAX:
         return None
     shared.sorts = tuple(sorts) or shared.sorts  # a search without symmetry can use either library
-    texts = dict.fromkeys(str(site).removeprefix(".") for site in own[None])
     general = evolve(shared.program, variables=widest.variables)
-    bounds = {text: number for number, text in enumerate(texts, start=1)}
-    return SharingPlan(shared, general, limits, bounds)
+    return SharingPlan(shared, general, limits, number_bounds(own[None]))
 
 
 def _describe(sites: Sequence[BoundSite]) -> list[tuple[str, bool, int]]:

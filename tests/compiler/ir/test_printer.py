@@ -17,8 +17,3 @@ def test_a_program_is_printed_in_mathematical_notation(golden: Golden) -> None:
     text = format_program(PROGRAM)
     assert max(map(len, text.splitlines())) <= 100
     golden("ir/sample.txt", text)
-
-
-def test_coercions_are_shown_on_demand(golden: Golden) -> None:
-    """`:>` marks a coercion."""
-    golden("ir/sample_with_coercions.txt", format_program(PROGRAM, coercions=True))

@@ -20,15 +20,13 @@ def path_of(node: Expr) -> str | None:
     match node:
         case Local(name=name):
             return name
-        case Field(record=inner, name=name):
-            path = path_of(inner)
-            return path and f"{path}.{name}"
-        case Item(tuple=inner, position=index):
-            path = path_of(inner)
-            return path and f"{path}.{index}"
+        case Field(record=inner, name=name) if path := path_of(inner):
+            return f"{path}.{name}"
+        case Item(tuple=inner, position=index) if path := path_of(inner):
+            return f"{path}.{index}"
         case Get(map=inner, key=key):
-            path, at = path_of(inner), path_of(key)
-            return path and at and f"{path}[{at}]"
+            path, key_path = path_of(inner), path_of(key)
+            return f"{path}[{key_path}]" if path and key_path else None
         case As(value=inner) | Coerce(value=inner):
             return path_of(inner)
         case _:

@@ -7,17 +7,17 @@ stops the search. The caller still waits for it to end, because it reads arrays 
 from __future__ import annotations
 
 import ctypes
+import functools
+import pathlib
 import threading
 from collections.abc import Callable, Sequence
 from ctypes import POINTER, byref, c_int, c_uint32, c_uint64, c_void_p
 from enum import IntEnum
-from functools import cache
 from itertools import compress
-from pathlib import Path as File
 from typing import Any
 
-from checker.engine.native import cache as libraries
-from checker.engine.native.bits import words_of
+from checker.engine.native import cache
+from checker.engine.native.bits import bits_of, words_of
 from checker.engine.native.compiler import find_compiler
 from checker.engine.native.cycles.guards import (
     Guards,
@@ -37,7 +37,7 @@ from checker.engine.temporal.automaton import Automaton
 from checker.engine.temporal.graph import Constraint, Path
 from checker.lang.errors import InternalError, SpecError
 
-SOURCES = File(__file__).parent
+SOURCES = pathlib.Path(__file__).parent
 """Folder of the C sources."""
 
 POLL_S = 0.02
@@ -132,7 +132,7 @@ def find(
     """
     answer = _Answer()
     try:
-        found = _search(view, automaton, fair, answer, memory_bytes, poll, limit_bytes, whether=False)
+        found = _search(view, automaton, fair, answer, memory_bytes, poll, limit_bytes, omits_lasso=False)
         return _path(answer, view) if found else None
     finally:
         _library().cycles_free(byref(answer))
@@ -148,7 +148,7 @@ def exists(
     limit_bytes: int | None = None,
 ) -> bool:
     """True if `find` would return a lasso. Faster, because the search stops at the first evidence of one."""
-    return _search(view, automaton, fair, _Answer(), memory_bytes, poll, limit_bytes, whether=True)
+    return _search(view, automaton, fair, _Answer(), memory_bytes, poll, limit_bytes, omits_lasso=True)
 
 
 def find_bottom_components(
@@ -179,28 +179,26 @@ def _search(
     poll: Callable[[], None],
     limit_bytes: int | None,
     *,
-    whether: bool,
+    omits_lasso: bool,
 ) -> bool:
     """Run the C search, and return True if there is a lasso."""
     stop = c_int(0)
-    query = _build_query(view, automaton, fair, memory_bytes, stop, whether=whether)
+    query = _build_query(view, automaton, fair, memory_bytes, stop, omits_lasso=omits_lasso)
     library = _library()
     status = _run(lambda: library.cycles_find(byref(query), byref(answer)), stop, poll)
     return _decode_status(Status(status), limit_bytes or memory_bytes)
 
 
-LASSO_SEARCH = libraries.Unit(
-    '#include "cycles.c"\n' + static_asserts(MIRRORED, {"": Status}), "lassos", SOURCES
-)
+LASSO_SEARCH = cache.Unit('#include "cycles.c"\n' + static_asserts(MIRRORED, {"": Status}), "lassos", SOURCES)
 
 
-@cache
+@functools.cache
 def _library() -> Any:
     """Compile and load the lasso search on first use, through the same cache as models."""
     compiler = find_compiler()
     if compiler is None:
         raise InternalError("the native lasso search has no compiler")
-    loaded = load(libraries.build(LASSO_SEARCH, compiler))
+    loaded = load(cache.build(LASSO_SEARCH, compiler))
     loaded.cycles_find.restype = c_int
     loaded.cycles_find.argtypes = (POINTER(_Query), POINTER(_Answer))
     loaded.cycles_bottom.restype = c_int
@@ -265,8 +263,7 @@ def _path(answer: _Answer, view: GraphView) -> Path:
 
 def _marks(view: GraphView, label: int) -> int:
     """Decode a step label into the bit set of the step classes (marks) that the step belongs to."""
-    row = view.step_bits[label * view.mark_words : (label + 1) * view.mark_words]
-    return sum(word << (64 * index) for index, word in enumerate(row))
+    return bits_of(view.step_bits[label * view.mark_words : (label + 1) * view.mark_words])
 
 
 # -- the query ------------------------------------------------------------------------------------
@@ -279,7 +276,7 @@ def _build_query(
     memory_bytes: int,
     stop: c_int,
     *,
-    whether: bool,
+    omits_lasso: bool,
 ) -> _Query:
     if automaton.sets > MAX_SETS:
         raise SpecError(
@@ -295,7 +292,7 @@ def _build_query(
         _automaton(view, automaton),
         _Fairness(pack_fairness(view, fair, "weak"), pack_fairness(view, fair, "strong")),
         memory_bytes,
-        int(whether),
+        int(omits_lasso),
         ctypes.pointer(stop),
     )
 

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from checker.compiler.ir.nodes import BOOL, INT
-from checker.engine.native.emit import value as v
-from checker.engine.native.emit.value import Value
+from checker.engine.native.emit.value import INT32_MAX, Value
 from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.names import to_snake_case
 from checker.engine.native.layout.shapes import storage_bits
@@ -93,7 +92,7 @@ class TypeAccess:
 
     def length(self, sequence: Value) -> Value:
         """Return the length of a sequence."""
-        return Value(sequence.member("length"), INT, low=0, high=v.INT32_MAX - 1, wide=False)
+        return Value(sequence.member("length"), INT, low=0, high=INT32_MAX - 1, wide=False)
 
     def at_slot(self, mapping: Value, slot: str) -> Value:
         """Return the value that a map stores at a slot index."""

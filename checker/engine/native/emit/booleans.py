@@ -9,10 +9,9 @@ from collections.abc import Callable
 from typing import Any
 
 from checker.compiler.ir.nodes import And, Coerce, Equal, Expr, Less, Literal, Not, Or
-from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import Body, Sink
 from checker.engine.native.emit.sinks import ReturnSink
-from checker.engine.native.emit.value import Value, negate
+from checker.engine.native.emit.value import AND, EQUALITY, OR, RELATION, SHIFT, Value, negate
 from checker.lang.types import FiniteType, NoneType, UnionType
 
 
@@ -64,12 +63,12 @@ def _join(body: Body, left: Value, right: Value, truth: bool) -> Value:
 
 def _format_connective(left: Value, right: Value, truth: bool) -> tuple[str, int]:
     if truth:
-        return f"{left.as_operand(v.AND)} && {right.as_operand(v.AND)}", v.AND
+        return f"{left.as_operand(AND)} && {right.as_operand(AND)}", AND
     operands = [
-        f"({operand.text})" if operand.precedence == v.AND else operand.as_operand(v.OR)
+        f"({operand.text})" if operand.precedence == AND else operand.as_operand(OR)
         for operand in (left, right)
     ]
-    return " || ".join(operands), v.OR
+    return " || ".join(operands), OR
 
 
 def _connective_in_tail(body: Body, node: And | Or, sink: Sink) -> None:
@@ -134,13 +133,13 @@ def _compare_equal(body: Body, left: Value, right: Value) -> Value:
     if isinstance(type_, NoneType):
         return Value("true", body.types.boolean, inverse="false")
     if body.types.is_scalar(type_):
-        left_text, right_text = left.as_operand(v.SHIFT), right.as_operand(v.SHIFT)
+        left_text, right_text = left.as_operand(SHIFT), right.as_operand(SHIFT)
         return Value(
             f"{left_text} == {right_text}",
             body.types.boolean,
-            v.EQUALITY,
+            EQUALITY,
             inverse=f"{left_text} != {right_text}",
-            inverse_precedence=v.EQUALITY,
+            inverse_precedence=EQUALITY,
         )
     left, right = body.materialise(left), body.materialise(right)
     text = body.call_operation("equal", (type_,), left.address, right.address)
@@ -156,13 +155,13 @@ def _less(body: Body, node: Less) -> Value:
             body.call_operation("order", (node.left.type,), left.address, right.address), body.types.boolean
         )
         right = Value("0", body.types.boolean)
-    left_text, right_text = left.as_operand(v.SHIFT), right.as_operand(v.SHIFT)
+    left_text, right_text = left.as_operand(SHIFT), right.as_operand(SHIFT)
     return Value(
         f"{left_text} {operator} {right_text}",
         body.types.boolean,
-        v.RELATION,
+        RELATION,
         inverse=f"{left_text} {opposite} {right_text}",
-        inverse_precedence=v.RELATION,
+        inverse_precedence=RELATION,
     )
 
 

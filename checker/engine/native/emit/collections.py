@@ -46,10 +46,9 @@ from checker.compiler.ir.nodes import (
 )
 from checker.compiler.ir.typing import same_type
 from checker.engine.native.emit import iteration, loops, set_operations, subsets
-from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import Body
 from checker.engine.native.emit.builders import add, append, clear
-from checker.engine.native.emit.value import Value, dereference
+from checker.engine.native.emit.value import AND, INT64_MIN, SHIFT, Value, dereference, int_literal
 from checker.lang.types import FiniteType, MapType, SeqType, SetType
 
 LayoutCall = tuple[str, tuple[FiniteType, ...], tuple[str, ...]]
@@ -146,10 +145,10 @@ def _length(body: Body, node: Length) -> Value:
     type_ = node.collection.type
     if isinstance(type_, MapType):
         body.emit_value(node.collection)
-        return v.int_literal(body.types.universe_size(type_.key), INT)
+        return int_literal(body.types.universe_size(type_.key), INT)
     if isinstance(node.collection, Every):
         assert isinstance(type_, SetType)
-        return v.int_literal(body.types.universe_size(type_.item), INT)
+        return int_literal(body.types.universe_size(type_.item), INT)
     value = body.materialise(body.emit_value(node.collection))
     if isinstance(type_, SetType):
         max_size = body.types.max_members(type_)
@@ -202,8 +201,8 @@ def _in_range(body: Body, node: Member) -> Value | None:
         return None
     item = body.to_variable(body.emit_value(node.item), "item")
     low, high = body.emit_value(node.collection.low), body.emit_value(node.collection.high)
-    text = f"{low.as_operand(v.SHIFT)} <= {item.text} && {item.text} < {high.as_operand(v.SHIFT)}"
-    return Value(text, BOOL, v.AND)
+    text = f"{low.as_operand(SHIFT)} <= {item.text} && {item.text} < {high.as_operand(SHIFT)}"
+    return Value(text, BOOL, AND)
 
 
 def _in_keys(body: Body, node: Member) -> Value | None:
@@ -232,7 +231,7 @@ def _subset(body: Body, node: Subset) -> Value:
     if not node.strict:
         return is_subset
     is_superset = body.call_operation("subset", (type_,), *reversed(operands))
-    return Value(f"{is_subset.text} && !{is_superset}", BOOL, v.AND)
+    return Value(f"{is_subset.text} && !{is_superset}", BOOL, AND)
 
 
 def _bag_operation(body: Body, node: BagOperation) -> LayoutCall:
@@ -260,7 +259,7 @@ def _layout_call(body: Body, node: Expr) -> Value:
         _layout_call_into(body, node, dest)
         return dest
     operation, types, operands = LAYOUT_CALLS[type(node)](body, node)
-    low = 0 if isinstance(node, CountOf | Total) else v.INT64_MIN
+    low = 0 if isinstance(node, CountOf | Total) else INT64_MIN
     return Value(body.call_operation(operation, types, *operands), node.type, low=low)
 
 

@@ -25,11 +25,10 @@ from checker.compiler.ir.nodes import (
 from checker.compiler.ir.passes.rewriting import is_none_literal
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.engine.native.emit import iteration
-from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import AssignSink, Body, Handlers, Sink, format_conditional
 from checker.engine.native.emit.sinks import ReturnSink, SuccessorSink
 from checker.engine.native.emit.unit import EmittedFunction, Unit, format_comment
-from checker.engine.native.emit.value import Value, negate
+from checker.engine.native.emit.value import CONDITIONAL, INT64_MAX, INT64_MIN, Value, dereference, negate
 from checker.engine.native.layout.bounds import LIMITS
 from checker.engine.native.layout.literals import Unrepresentable
 from checker.lang.types import TupleType
@@ -90,13 +89,13 @@ def _conditional(body: Body, node: If, test: Value, then: Value, other: Value) -
         return Value(
             format_conditional(test, then, other),
             node.type,
-            v.CONDITIONAL,
+            CONDITIONAL,
             low,
             high,
             then.wide or other.wide,
         )
-    pointer = f"({test.as_operand(v.CONDITIONAL + 1)} ? {then.address} : {other.address})"
-    return v.dereference(pointer, node.type)
+    pointer = f"({test.as_operand(CONDITIONAL + 1)} ? {then.address} : {other.address})"
+    return dereference(pointer, node.type)
 
 
 def _if_in_tail(body: Body, node: If, sink: Sink) -> None:
@@ -145,9 +144,7 @@ def emit_function(unit: Unit, handlers: Handlers, name: str) -> EmittedFunction:
     result = unit.types.name(type_) if scalar else "void"
     c_name = unit.c_name("function", name)
     body.finish(c_name, result, parameters, format_comment(function.title, function.doc, function.at))
-    unit.emitted[name] = EmittedFunction(
-        c_name, body.escapes, body.result_range or (v.INT64_MIN, v.INT64_MAX)
-    )
+    unit.emitted[name] = EmittedFunction(c_name, body.escapes, body.result_range or (INT64_MIN, INT64_MAX))
     return unit.emitted[name]
 
 

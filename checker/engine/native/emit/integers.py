@@ -9,11 +9,20 @@ from collections.abc import Callable
 from typing import Any
 
 from checker.compiler.ir.nodes import INT, Arithmetic, Extreme
-from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import Body
-from checker.engine.native.emit.value import Value
+from checker.engine.native.emit.value import (
+    INT32_MAX,
+    INT32_MIN,
+    INT64_MAX,
+    INT64_MIN,
+    PRODUCT,
+    SUM,
+    UNARY,
+    Value,
+    dereference,
+)
 
-PRECEDENCES = {"+": v.SUM, "-": v.SUM, "*": v.PRODUCT}
+PRECEDENCES = {"+": SUM, "-": SUM, "*": PRODUCT}
 CHECKED_HELPERS = {"+": "checked_add", "-": "checked_subtract", "*": "checked_multiply"}
 PYTHON_HELPERS = {"//": "floor_divide", "%": "floor_remainder", "**": "checked_power"}
 
@@ -23,16 +32,16 @@ def _arithmetic(body: Body, node: Arithmetic) -> Value:
     if node.operator in PYTHON_HELPERS:
         return _divide_or_power(body, node.operator, left, right)
     low, high = _result_range(node.operator, left, right)
-    if low < v.INT64_MIN or high > v.INT64_MAX:
+    if low < INT64_MIN or high > INT64_MAX:
         text = body.call_helper(CHECKED_HELPERS[node.operator], left.text, right.text)
-        return Value(text, INT, low=max(low, v.INT64_MIN), high=min(high, v.INT64_MAX))
+        return Value(text, INT, low=max(low, INT64_MIN), high=min(high, INT64_MAX))
     precedence = PRECEDENCES[node.operator]
-    narrow = low >= v.INT32_MIN and high <= v.INT32_MAX
+    narrow = low >= INT32_MIN and high <= INT32_MAX
     wide = left.wide or right.wide or not narrow
     left_text = (
         left.as_operand(precedence)
         if not wide or left.wide or right.wide
-        else f"(int64_t){left.as_operand(v.UNARY)}"
+        else f"(int64_t){left.as_operand(UNARY)}"
     )
     return Value(
         f"{left_text} {node.operator} {right.as_operand(precedence + 1)}", INT, precedence, low, high, wide
@@ -53,8 +62,8 @@ def _divide_or_power(body: Body, operator: str, left: Value, right: Value) -> Va
     if operator != "**" and left.low >= 0 and right.low > 0:
         symbol = "/" if operator == "//" else "%"
         high = left.high // right.low if operator == "//" else min(left.high, right.high - 1)
-        text = f"{left.as_operand(v.PRODUCT)} {symbol} {right.as_operand(v.UNARY)}"
-        return Value(text, INT, v.PRODUCT, 0, high, left.wide or right.wide)
+        text = f"{left.as_operand(PRODUCT)} {symbol} {right.as_operand(UNARY)}"
+        return Value(text, INT, PRODUCT, 0, high, left.wide or right.wide)
     return Value(body.call_helper(PYTHON_HELPERS[operator], left.text, right.text), INT)
 
 
@@ -79,7 +88,7 @@ def _select_extreme(body: Body, node: Extreme, best: Value, value: Value) -> Val
     name = body.names.fresh("best")
     c_type = body.types.name(node.type)
     body.write(f"const {c_type} *{name} = {order} {operator} 0 ? {value.address} : {best.address};")
-    return v.dereference(name, node.type)
+    return dereference(name, node.type)
 
 
 VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {Arithmetic: _arithmetic, Extreme: _extreme}

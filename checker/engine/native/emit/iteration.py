@@ -31,10 +31,9 @@ from checker.compiler.ir.nodes import (
     Zip,
 )
 from checker.engine.native.emit import member_masks
-from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import Body
 from checker.engine.native.emit.loops import EmitBody, emit_counted_loop, emit_loop, loop_over_type
-from checker.engine.native.emit.value import Value, dereference
+from checker.engine.native.emit.value import INT32_MAX, SHIFT, SUM, Value, dereference
 from checker.lang.types import BagType, FiniteType, MapType, SeqType, SetType
 
 
@@ -178,15 +177,15 @@ def _range(body: Body, name: str, domain: Range, emit_body: EmitBody) -> None:
     high = body.to_variable(body.emit_value(domain.high), f"{name}_to")
     counter = body.names.fresh(name)
     if domain.step > 0:
-        head = f"{counter} < {high.as_operand(v.SHIFT)}"
+        head = f"{counter} < {high.as_operand(SHIFT)}"
         minimum, maximum = low.low, max(low.low, high.high - 1)
     else:
-        head = f"{counter} > {high.as_operand(v.SHIFT)}"
+        head = f"{counter} > {high.as_operand(SHIFT)}"
         minimum, maximum = min(low.high, high.low + 1), low.high
     step = {1: f"{counter}++", -1: f"{counter}--"}.get(domain.step, f"{counter} += {domain.step}")
     if abs(domain.step) > 1:
         body.escape_unless(
-            f"{high.as_operand(v.SHIFT)} < INT64_MAX / 2 && {high.as_operand(v.SHIFT)} > INT64_MIN / 2"
+            f"{high.as_operand(SHIFT)} < INT64_MAX / 2 && {high.as_operand(SHIFT)} > INT64_MIN / 2"
         )
     body.bindings[name] = Value(counter, INT, low=minimum, high=maximum)
     emit_loop(body, f"int64_t {counter} = {low.text}; {head}; {step}", emit_body)
@@ -196,10 +195,10 @@ def _enumerate(body: Body, name: str, domain: Enumerate, emit_body: EmitBody) ->
     sequence = body.to_variable(body.emit_value(domain.sequence), f"{name}_items")
 
     def with_pair(counter: str) -> None:
-        index = Value(counter, INT, low=0, high=v.INT32_MAX, wide=False)
+        index = Value(counter, INT, low=0, high=INT32_MAX, wide=False)
         if domain.start:
             index = Value(
-                f"{counter} + {domain.start}", INT, v.SUM, domain.start, domain.start + v.INT32_MAX, False
+                f"{counter} + {domain.start}", INT, SUM, domain.start, domain.start + INT32_MAX, False
             )
             index = body.to_variable(index, f"{name}_place")
         item = body.types.sequence_item(sequence, counter)

@@ -13,8 +13,7 @@ from checker.compiler.ir.nodes import Local, MakeRecord, MakeTuple
 from checker.engine.native.emit.body import Body
 from checker.engine.native.emit.value import Value, dereference
 from checker.engine.native.emit.writer import drop_last_jump
-from checker.engine.native.layout.shapes import MAX_UNIVERSE
-from checker.engine.native.layout.shapes import count_values as size_of
+from checker.engine.native.layout.shapes import MAX_UNIVERSE, count_values
 from checker.lang.errors import SpecError
 from checker.lang.types import FiniteType, IntType, RecordType, TupleType
 
@@ -41,7 +40,7 @@ def loop_over_type(body: Body, name: str, type_: FiniteType, emit_body: EmitBody
     if isinstance(type_, IntType):
         _loop_over_integers(body, name, type_, emit_body)
         return
-    if size_of(type_) is None:
+    if count_values(type_) is None:
         _loop_over_fields(body, name, type_, emit_body)
         return
     size = body.types.universe_size(type_)

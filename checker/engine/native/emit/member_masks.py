@@ -27,9 +27,8 @@ from checker.compiler.ir.nodes import BOOL, Equal, Expr, Local, Qualifier, Where
 from checker.compiler.ir.printer import format_expression
 from checker.compiler.ir.scopes import free_variables
 from checker.compiler.ir.traversal import iter_subexpressions, map_operands, operands
-from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import AssignSink, Body
-from checker.engine.native.emit.value import Value
+from checker.engine.native.emit.value import AND, SHIFT, SUM, Value
 from checker.engine.native.layout.shapes import ATOMIC_TYPES, SMALL_UNIVERSE, count_values, universe
 from checker.lang.types import FiniteType, IntType, RecordType, SetType
 
@@ -227,7 +226,7 @@ def _intersect(body: Body, members: Value, name: str, member_mask: MemberMask, d
         arguments = dest.address, members.address, mask.address
         body.write(body.call_operation("intersection", (members.type,), *arguments) + ";")
         return dest
-    passing = Value(f"{members.as_operand(v.AND + 1)} & {mask.as_operand(v.AND + 1)}", members.type, v.AND)
+    passing = Value(f"{members.as_operand(AND + 1)} & {mask.as_operand(AND + 1)}", members.type, AND)
     if dest is None:
         return body.to_variable(passing, f"{name}_candidates")
     AssignSink(dest).accept(body, passing)
@@ -246,10 +245,10 @@ def _emit_mask(body: Body, type_: FiniteType, name: str, member_mask: MemberMask
     if member_mask.low is None:
         return Value(_table_row(table, member_mask, index.text), type_)
     high = member_mask.low + len(member_mask.masks) - 1
-    row = index.text if member_mask.low == 0 else f"{index.as_operand(v.SUM)} - ({member_mask.low})"
+    row = index.text if member_mask.low == 0 else f"{index.as_operand(SUM)} - ({member_mask.low})"
     if member_mask.low <= index.low and index.high <= high:
         return Value(_table_row(table, member_mask, row), type_)
-    in_range = f"{member_mask.low} <= {index.as_operand(v.SHIFT)} && {index.as_operand(v.SHIFT)} <= {high}"
+    in_range = f"{member_mask.low} <= {index.as_operand(SHIFT)} && {index.as_operand(SHIFT)} <= {high}"
     empty_mask = body.unit.define_mask_table(type_, (0,), "No member", "NO_MEMBER")
     if body.types.is_scalar(type_):
         return Value(f"({in_range} ? {_table_row(table, member_mask, row)} : 0)", type_)
@@ -282,10 +281,9 @@ def _table_name(member_mask: MemberMask, type_: SetType, name: str) -> str:
     fields = [n.name for n in subexpressions if isinstance(n, nodes.Field) and name in free_variables(n)]
     options = [n.option for n in subexpressions if isinstance(n, nodes.Is)]
     options += [n.type for n in subexpressions if isinstance(n, nodes.As) and name in free_variables(n)]
-    subject = [
-        str(type_.item) if isinstance(type_.item, RecordType) else str(options[0]) if options else name
-    ]
-    return "_".join([*subject, *(["by"] if fields else []), *fields])
+    subjects = [type_.item] if isinstance(type_.item, RecordType) else options
+    subject = str(subjects[0]) if subjects else name
+    return "_".join([subject, "by", *fields]) if fields else subject
 
 
 def split_conditions(qualifiers: tuple[Qualifier, ...]) -> tuple[list[Expr], tuple[Qualifier, ...]]:

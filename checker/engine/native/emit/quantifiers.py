@@ -24,12 +24,11 @@ from checker.compiler.ir.nodes import (
     Where,
 )
 from checker.compiler.ir.passes.conditions import conjuncts
-from checker.compiler.ir.passes.rewriting import negate as opposite
+from checker.compiler.ir.passes.rewriting import negate
 from checker.engine.native.emit import builders, iteration, loops, member_masks
-from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import AssignSink, Body, Sink
 from checker.engine.native.emit.sinks import ReturnSink
-from checker.engine.native.emit.value import Value
+from checker.engine.native.emit.value import INT32_MAX, INT32_MIN, INT64_MAX, SHIFT, Value
 from checker.lang.types import IntType, MapType, SeqType, SetType
 
 
@@ -38,7 +37,7 @@ def _witness_qualifiers(node: Quantifier) -> tuple[Qualifier, ...]:
 
     Those are the witnesses of an `any`, or the counterexamples of an `all`.
     """
-    body = node.body if node.kind == "any" else opposite(node.body)
+    body = node.body if node.kind == "any" else negate(node.body)
     return (*node.qualifiers, *map(Where, conjuncts(body)))
 
 
@@ -169,7 +168,7 @@ def _aggregate(body: Body, node: Aggregate) -> Value:
 def _count(body: Body, node: Aggregate) -> Value:
     count = body.declare(INT, body.hint or "count", "0")
     iteration.emit_qualifiers(body, node.qualifiers, lambda: body.write(f"{count.text}++;"))
-    return Value(count.text, INT, low=0, high=v.INT64_MAX // 4)
+    return Value(count.text, INT, low=0, high=INT64_MAX // 4)
 
 
 def _sum(body: Body, node: Aggregate) -> Value:
@@ -179,7 +178,7 @@ def _sum(body: Body, node: Aggregate) -> Value:
 
     def add() -> None:
         value = body.emit_value(term)
-        if value.low >= v.INT32_MIN and value.high <= v.INT32_MAX:
+        if value.low >= INT32_MIN and value.high <= INT32_MAX:
             body.write(f"{total.text} += {value.text};")
         else:
             body.write(f"{total.text} = {body.call_helper('checked_add', total.text, value.text)};")
@@ -216,7 +215,7 @@ def _extreme(body: Body, node: Aggregate) -> Value:
 def _test_better(body: Body, node: Aggregate, value: Value, best: Value) -> str:
     operator = "<" if node.which == "min" else ">"
     if isinstance(node.type, IntType):
-        return f"{value.as_operand(v.SHIFT)} {operator} {best.text}"
+        return f"{value.as_operand(SHIFT)} {operator} {best.text}"
     return f"{body.call_operation('order', (node.type,), value.address, best.address)} {operator} 0"
 
 

@@ -63,8 +63,8 @@ def _initialiser(body: Body, node: Expr) -> str | None:
         tag = (".tag", body.types.layouts.tag(option))
         if isinstance(option, NoneType):
             return _braces([tag])
-        text = _member_initialiser(body, payload, option)
-        return text and _braces([tag, (f".as.{body.types.layouts.member(option)}", text)])
+        if text := _member_initialiser(body, payload, option):
+            return _braces([tag, (f".as.{body.types.layouts.member(option)}", text)])
     return None
 
 

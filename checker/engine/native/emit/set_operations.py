@@ -7,9 +7,8 @@ one by one. Otherwise both operands are evaluated and passed to one layout opera
 from __future__ import annotations
 
 from checker.compiler.ir.nodes import MakeSet, SetOperation
-from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import Body
-from checker.engine.native.emit.value import Value
+from checker.engine.native.emit.value import UNARY, Value
 
 _OPERATIONS = {"|": "union", "&": "intersection", "-": "difference", "^": "symmetric"}
 _MEMBER_OPERATIONS = {"|": "add", "-": "remove"}
@@ -28,7 +27,7 @@ def emit_set_operation(body: Body, node: SetOperation) -> Value:
         _change_members(body, node.operator, node.right, dest)
         return dest
     right = body.emit_value(node.right)
-    text = _BITWISE_FORMULAS[node.operator].format(left.as_operand(v.UNARY), right.as_operand(v.UNARY))
+    text = _BITWISE_FORMULAS[node.operator].format(left.as_operand(UNARY), right.as_operand(UNARY))
     return Value(text, node.type)
 
 

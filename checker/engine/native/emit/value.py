@@ -87,5 +87,7 @@ def negate(value: Value) -> Value:
 def int_literal(value: int, type_: FiniteType) -> Value:
     """Return an integer that fits in 64 bits as a C literal."""
     wide = not INT32_MIN < value < INT32_MAX
-    text = "INT64_MIN" if value == INT64_MIN else f"INT64_C({value})" if wide else str(value)
+    text = f"INT64_C({value})" if wide else str(value)
+    if value == INT64_MIN:
+        text = "INT64_MIN"
     return Value(text, type_, PRIMARY if value >= 0 else UNARY, value, value, wide)

@@ -10,8 +10,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import lru_cache
 
+from checker.engine.native.layout.c_syntax import MAX_LINE_LENGTH, NESTING_CHANGE
+
 INDENT = "    "
-MAX_LINE_LENGTH = 100
 
 
 class Writer:
@@ -134,7 +135,7 @@ def wrap_line(line: str) -> list[str]:
     indent = len(line) - len(line.lstrip())
     depth, best, best_depth = 0, 0, 99
     for index, char in enumerate(line[:MAX_LINE_LENGTH]):
-        depth += (char in "([{") - (char in ")]}")
+        depth += NESTING_CHANGE.get(char, 0)
         prefix = line[: index + 1]
         if index > indent + 20 and prefix.endswith((", ", " && ", " || ", " ? ")) and depth <= best_depth:
             best, best_depth = index + 1, depth

@@ -9,7 +9,7 @@ A `limit_` function does the same for a narrower type, and reads the upper bound
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import takewhile
 from typing import Any
@@ -66,6 +66,12 @@ def list_bound_sites(layouts: BaseLayouts, type_: FiniteType) -> list[BoundSite]
         return [BoundSite("", STRINGS_BOUND)]
     handler = _SITES.get(layouts.representation(type_))
     return handler(layouts, type_) if handler else []
+
+
+def number_bounds(sites: Sequence[BoundSite]) -> dict[str, int]:
+    """Number the distinct bounds of a state from 1, by the text that the reference engine gives them."""
+    texts = dict.fromkeys(str(site).removeprefix(".") for site in sites)
+    return {text: number for number, text in enumerate(texts, start=1)}
 
 
 def _nested_sites(layouts: BaseLayouts, type_: FiniteType, prefix: str) -> list[BoundSite]:

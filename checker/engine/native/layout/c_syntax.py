@@ -9,6 +9,11 @@ from attrs import frozen
 
 MAX_LINE_LENGTH = 100
 
+MAX_LIST_WIDTH = 92
+
+NESTING_CHANGE = {**dict.fromkeys("([{", 1), **dict.fromkeys(")]}", -1)}
+"""How each bracket changes the depth of nesting."""
+
 
 @frozen
 class Definition:
@@ -58,11 +63,11 @@ def format_switch(subject: str, arms: Iterable[tuple[str, str]]) -> str:
     return f"switch ({subject}) {{\n{inner}\n}}" if inner else ""
 
 
-def wrap_items(items: Iterable[str], width: int = 92) -> str:
-    """Join items with commas and wrap the result at `width` columns."""
+def wrap_items(items: Iterable[str]) -> str:
+    """Join items with commas, on as many lines as they need."""
     lines, line = [], ""
     for item in items:
-        if line and len(line) + len(item) + 2 > width:
+        if line and len(line) + len(item) + 2 > MAX_LIST_WIDTH:
             lines.append(line + ",")
             line = item
         else:

@@ -16,7 +16,7 @@ from contextlib import suppress
 from checker.compiler.flavours import ITERATOR, flavour
 from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.interpreter.stuck import Stuck
-from checker.compiler.ir import nodes as ir
+from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, Literal, MakeSeq, MakeSet
 from checker.compiler.ir.scopes import free_variables
 from checker.engine.native.layout.shapes import MAX_UNIVERSE, Shapes, count_values
@@ -42,17 +42,17 @@ MAX_CONSTANT_CAPACITY = 1024
 Collection = SeqType | SetType | BagType
 
 NON_GROWING_NODES = (
-    ir.Literal,
-    ir.Local,
-    ir.Field,
-    ir.Get,
-    ir.Index,
-    ir.Item,
-    ir.Slice,
-    ir.As,
-    ir.Let,
-    ir.If,
-    ir.Call,
+    nodes.Literal,
+    nodes.Local,
+    nodes.Field,
+    nodes.Get,
+    nodes.Index,
+    nodes.Item,
+    nodes.Slice,
+    nodes.As,
+    nodes.Let,
+    nodes.If,
+    nodes.Call,
 )
 """IR nodes that never make a collection larger, because they return an existing one or a part of it.
 
@@ -129,7 +129,7 @@ class Capacities:
 
     def _record_node(self, node: Expr) -> None:
         """Record that a node builds a collection, and reserve capacity for the items that it lists explicitly."""
-        for initial in node.initial if isinstance(node, ir.Fold) else ():
+        for initial in node.initial if isinstance(node, nodes.Fold) else ():
             type_ = initial.type
             if isinstance(type_, SetType) and not any(
                 isinstance(t, Collection) for t in all_parts(type_.item)
@@ -147,7 +147,7 @@ class Capacities:
 
 def _is_computed_constant(node: Expr) -> bool:
     """True for a collection that is built from constants. An iterator is not built."""
-    is_built = isinstance(node, ir.Comprehension | ir.Let) and flavour(node.type) != ITERATOR
+    is_built = isinstance(node, nodes.Comprehension | nodes.Let) and flavour(node.type) != ITERATOR
     return is_built and isinstance(node.type, Collection) and not free_variables(node)
 
 

@@ -11,10 +11,10 @@ from typing import Any
 
 import attrs
 
+from checker.engine.native.bits import words_for
 from checker.engine.native.layout.canonical import canonical_options, option_index, sort_canonically
 from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.shapes import WORD, count_values, universe
-from checker.engine.native.layout.state import count_words
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -42,7 +42,7 @@ class Codec:
         self._type = type_
         self._coders: dict[FiniteType, Coders] = {}
         self._encode, self._decode = self.coders(type_)
-        self.words = count_words(self.widths.of(type_))
+        self.words = words_for(self.widths.of(type_))
 
     def encode(self, state: Any) -> tuple[int, ...] | None:
         """Pack a state into 64-bit words, or return None if it is not a valid value of the state type."""

@@ -10,10 +10,6 @@ from checker.engine.native.layout.ranks import emit_rank, is_always_in_range
 from checker.lang.types import MapType, SeqType
 
 
-def _sequence_parameter(layouts: BaseLayouts, type_: SeqType, name: str = "sequence") -> str:
-    return layouts.parameter(type_, name)
-
-
 def _empty(layouts: BaseLayouts, type_: SeqType) -> Definition:
     return build_function(layouts.function_name("empty", type_), *layouts.result(type_), "out->length = 0;")
 
@@ -24,7 +20,7 @@ def _has(layouts: BaseLayouts, type_: SeqType) -> Definition:
 for (int i = 0; i < sequence->length; i++)
     if ({test}) return true;
 return false;"""
-    parameters = [_sequence_parameter(layouts, type_), layouts.parameter(type_.item, "item")]
+    parameters = [layouts.parameter(type_, "sequence"), layouts.parameter(type_.item, "item")]
     return build_function(layouts.function_name("has", type_), "bool", parameters, body)
 
 
@@ -45,7 +41,7 @@ return &sequence->item[index];"""
     return build_function(
         layouts.function_name("at", type_),
         f"const {layouts.storage(type_.item)} *",
-        [_sequence_parameter(layouts, type_), "int64_t index"],
+        [layouts.parameter(type_, "sequence"), "int64_t index"],
         body,
         escapes=True,
     )
@@ -60,7 +56,7 @@ if (high > length) high = length;
 out->length = 0;
 for (int64_t i = low; i < high; i++) out->item[out->length++] = sequence->item[i];"""
     result, parameters = layouts.result(type_)
-    operands = [_sequence_parameter(layouts, type_), "int64_t low", "int64_t high"]
+    operands = [layouts.parameter(type_, "sequence"), "int64_t low", "int64_t high"]
     return build_function(layouts.function_name("slice", type_), result, [*parameters, *operands], body)
 
 

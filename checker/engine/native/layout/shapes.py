@@ -128,7 +128,9 @@ def _power(base: int | None, exponent: int | None, maximum: int) -> int | None:
         return 1
     if base is None or exponent is None:
         return None
-    return base if base <= 1 else (base**exponent if exponent <= maximum.bit_length() else None)
+    if base <= 1:
+        return base
+    return base**exponent if exponent <= maximum.bit_length() else None
 
 
 @cache

@@ -10,7 +10,8 @@ from collections.abc import Sequence
 from attrs import frozen
 
 from checker.compiler.ir.program import Program
-from checker.engine.native.layout.bounds import format_limit_check, list_bound_sites
+from checker.engine.native.bits import words_for
+from checker.engine.native.layout.bounds import format_limit_check, list_bound_sites, number_bounds
 from checker.engine.native.layout.c_syntax import wrap_items
 from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.shapes import WORD
@@ -23,13 +24,13 @@ from checker.lang.types import RecordType
 class PackedState:
     """The size, bounds and C packing code of a program's states.
 
-    `bounds` holds the text of each bound, numbered from 1. `text` is the C of `state_pack` and
+    `bounds` maps the text of each bound to its number. `text` is the C of `state_pack` and
     `state_unpack`, which must follow the layout's definitions.
     """
 
     bits: int
     words: int
-    bounds: tuple[str, ...]
+    bounds: dict[str, int]
     text: str
 
 
@@ -39,16 +40,16 @@ def build_packed_state(layouts: Layouts, type_: RecordType, program: Program | N
     If its `program` has variables, a state must be within their limits.
     """
     bits = _state_width(layouts, type_)
-    texts = [str(site).removeprefix(".") for site in list_bound_sites(layouts, type_)]
-    numbered = tuple(dict.fromkeys(texts))
+    sites = list_bound_sites(layouts, type_)
+    bounds = number_bounds(sites)
     check = ""
-    if texts and program is not None and program.variables:
+    if sites and program is not None and program.variables:
         check = format_limit_check(layouts, program, None, type_, "s")
-    elif texts:
+    elif sites:
         check = layouts.call("bound", type_, "s")
-    pack = _pack(layouts, type_, bits, check, [numbered.index(text) + 1 for text in texts])
+    pack = _pack(layouts, type_, bits, check, [bounds[str(site).removeprefix(".")] for site in sites])
     text = f"{pack}\n{_unpack(layouts, type_, bits)}"
-    return PackedState(bits, count_words(bits), numbered, text)
+    return PackedState(bits, words_for(bits), bounds, text)
 
 
 def _state_width(layouts: Layouts, type_: RecordType) -> int:
@@ -68,11 +69,6 @@ def _state_width(layouts: Layouts, type_: RecordType) -> int:
     return layouts.widths.of(type_)
 
 
-def count_words(bits: int) -> int:
-    """Return the number of 64-bit words needed for a number of bits, at least one."""
-    return max(-(-bits // WORD), 1)
-
-
 def _pack(layouts: Layouts, type_: RecordType, bits: int, check: str, numbers: Sequence[int]) -> str:
     lines = []
     if numbers:
@@ -86,7 +82,7 @@ def _pack(layouts: Layouts, type_: RecordType, bits: int, check: str, numbers: S
     if bits <= WORD:
         lines.append(f"words[0] = {layouts.call('code', type_, 's')};")
     else:
-        count = count_words(bits)
+        count = words_for(bits)
         lines += [
             f"uint64_t packed[{count}] = {{ 0 }};",
             f"{layouts.call('pack', type_, 's', 'packed', '0')};",

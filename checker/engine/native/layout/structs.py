@@ -42,7 +42,7 @@ def _enum(layouts: BaseLayouts, type_: EnumType, name: str) -> Definition:
 
 
 def _sort(layouts: BaseLayouts, type_: SortType, name: str) -> Definition:
-    width = 8 if type_.size <= 256 else 16 if type_.size <= 65536 else 32
+    width = next((bits for bits in (8, 16) if type_.size <= 2**bits), 32)
     return Definition(
         name, f"typedef uint{width}_t {name};\nenum {{ {name.upper()}_COUNT = {type_.size} }};\n"
     )
@@ -96,7 +96,7 @@ def _words(layouts: BaseLayouts, type_: SetType, name: str) -> Definition:
 
 def bit_set_words(layouts: BaseLayouts, type_: SetType) -> int:
     """Return the number of 64-bit words in a bit set."""
-    return -(-layouts.universe_size(type_.item) // WORD)
+    return (layouts.universe_size(type_.item) + WORD - 1) // WORD
 
 
 def _map(layouts: BaseLayouts, type_: MapType, name: str) -> Definition:

@@ -121,20 +121,16 @@ class LoadedPartitions:
         if self.by_level:
             for depth in range(1, len(self.partitions[0].ends)):
                 yield from ((number, partition.in_level(depth)) for number, partition in parts.items())
-        starts = {number: partition.last_level if self.by_level else 0 for number, partition in parts.items()}
-        yield from (
-            (number, range(starts[number], partition.expanded)) for number, partition in parts.items()
-        )
+        for number, partition in parts.items():
+            yield number, range(partition.last_level if self.by_level else 0, partition.expanded)
 
     def _unexpanded_ranges(self) -> Iterator[tuple[int, range]]:
         """Yield the index ranges of the frontier, then those of the next level."""
         parts = {number: self.saved.parts[number] for number in self.group}
-        yield from (
-            (number, range(partition.expanded, partition.complete)) for number, partition in parts.items()
-        )
-        yield from (
-            (number, range(partition.complete, partition.states)) for number, partition in parts.items()
-        )
+        for number, partition in parts.items():
+            yield number, range(partition.expanded, partition.complete)
+        for number, partition in parts.items():
+            yield number, range(partition.complete, partition.states)
 
     def _starts(self) -> Sequence[int]:
         """Return the number of the first state of each level."""

@@ -287,9 +287,10 @@ def require_no_search(folder: Path) -> None:
         return
     saved = read(folder)
     constants = ", ".join(saved.arguments.get("constants", ()))
+    instance = f"{saved.spec} with {constants}" if constants else saved.spec
     raise CallError(
         "disk/not-empty",
-        f"{folder} has the states of another search, of {saved.spec}{constants and f' with {constants}'}",
+        f"{folder} has the states of another search, of {instance}",
         instead=f"Resume that search with `--resume {shlex.quote(str(folder))}`, remove the folder, or choose another one.",
     )
 

@@ -5,6 +5,7 @@ Batches go directly from worker to worker, not through the coordinator.
 
 from __future__ import annotations
 
+import math
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack, redirect_stdout
@@ -152,4 +153,4 @@ def plan_pool(options: CheckOptions) -> PoolPlan:
         connect(ray.address)
         return RayPool.of(job, threads, look)
 
-    return PoolPlan(size, start, -(-size // len(hosts)), threads, int((memory_gib or 0) * GIB))
+    return PoolPlan(size, start, math.ceil(size / len(hosts)), threads, int((memory_gib or 0) * GIB))

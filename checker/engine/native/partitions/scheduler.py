@@ -143,11 +143,10 @@ class PassScheduler:
                 self._next_level()
                 continue
             self.can_save = False
-            reason = (
-                self._finish_pass(group, self._run_pass(group))
-                if self._load(group)
-                else self._shrink_passes(group)
-            )
+            if self._load(group):
+                reason = self._finish_pass(group, self._run_pass(group))
+            else:
+                reason = self._shrink_passes(group)
             if reason is not Reason.LEVEL:
                 return reason
 

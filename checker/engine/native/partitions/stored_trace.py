@@ -43,7 +43,8 @@ def trace_back(
         predecessor = first_by_seed((*by_python, *before(target, level)), seed)
         if predecessor is None:
             raise InternalError(f"no state of depth {level} leads to one of the next level")
-        trace.append(target := predecessor)
+        trace.append(predecessor)
+        target = predecessor
     return trace[::-1]
 
 

@@ -17,9 +17,9 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from checker.engine.native.bits import words_for
 from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.shapes import WORD, universe
-from checker.engine.native.layout.state import count_words
 from checker.engine.native.symmetry.identities import Identities
 from checker.lang.types import BagType, FiniteType, MapType, RecordType, SetType, TupleType
 from checker.lang.values import Bag, Map, Sort
@@ -152,7 +152,7 @@ def column_masks(
     layouts: Layouts, state: RecordType, columns: tuple[tuple[int, ...], ...]
 ) -> list[list[int]]:
     """Return, for each column, the mask of its bits in each word of a packed state."""
-    count = count_words(layouts.widths.of(state))
+    count = words_for(layouts.widths.of(state))
     return [
         [
             sum(1 << position % WORD for position in column if position // WORD == word)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from checker.engine.native.layout.c_syntax import MAX_LINE_LENGTH, Definition, build_function
+from checker.engine.native.layout.c_syntax import MAX_LINE_LENGTH, NESTING_CHANGE, Definition, build_function
 
 INDENT_ALLOWANCE = 12
 """Columns reserved for indentation: the function body and up to two loops."""
@@ -32,7 +32,7 @@ def _find_break(line: str, after: int) -> int:
     """Return the best index beyond `after` at which to break a line, or 0 if there is none."""
     depth, best, best_depth = 0, 0, len(line)
     for index, char in enumerate(line[: MAX_LINE_LENGTH - INDENT_ALLOWANCE]):
-        depth += (char in "([{") - (char in ")]}")
+        depth += NESTING_CHANGE.get(char, 0)
         can_break = line.startswith(("| ", "&& "), index) or line[:index].endswith(", ")
         if can_break and index > after and depth <= best_depth:
             best, best_depth = index, depth

@@ -17,6 +17,7 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.engine.native.bits import words_for
 from checker.engine.native.layout.c_syntax import format_block, format_switch
 from checker.engine.native.layout.canonical import canonical_options
 from checker.engine.native.layout.comparisons import payload_member, struct_members
@@ -24,7 +25,6 @@ from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.packer import emit_encode
 from checker.engine.native.layout.ranks import emit_unrank
 from checker.engine.native.layout.shapes import WORD
-from checker.engine.native.layout.state import count_words
 from checker.engine.native.layout.widths import bits_needed
 from checker.engine.native.symmetry.formatting import build_wrapped_function
 from checker.engine.native.symmetry.identities import Identities
@@ -116,7 +116,7 @@ FunctionBody = tuple[list[str], int]
 def _hash_packed(signatures: SignatureGenerator, type_: FiniteType) -> FunctionBody:
     """Hash the packed words of a value that has no identities and is wider than one word."""
     layouts = signatures.layouts
-    count = count_words(layouts.widths.of(type_))
+    count = words_for(layouts.widths.of(type_))
     return [
         f"uint64_t words[{count}] = {{ 0 }}, form = 0;",
         f"{layouts.call('pack', type_, 'value', 'words', '0')};",

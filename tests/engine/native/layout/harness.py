@@ -14,11 +14,11 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.engine.native.bits import words_for
 from checker.engine.native.layout.codec import Codec
 from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.packer import emit_decode, emit_encode
 from checker.engine.native.layout.shapes import WORD, count_values, storage_bits
-from checker.engine.native.layout.state import count_words
 from checker.lang.errors import SpecError
 from checker.lang.types import (
     BagType,
@@ -149,7 +149,7 @@ class Library:
             lines.append(f"    {layouts.name(type_)} v{index};")
             lines.append(f"    {emit_unpack(layouts, self.carrier(type_), f'v{index}', f'(in + {at})')}")
             arguments.append(layouts.argument(type_, f"v{index}"))
-            at += count_words(layouts.widths.of(self.carrier(type_)))
+            at += words_for(layouts.widths.of(self.carrier(type_)))
         if operation.name == "next":
             lines.append(walk(layouts, operation.kinds[0]))
             variable = "made"
@@ -210,7 +210,7 @@ def emit_pack(layouts: Layouts, type_: FiniteType, target: str) -> str:
     width = layouts.widths.of(type_)
     if width <= WORD:
         return f"out[0] = {emit_encode(layouts, type_, target) if width else '0'};"
-    zero = f"for (int i = 0; i < {count_words(width)}; i++) out[i] = 0;"
+    zero = f"for (int i = 0; i < {words_for(width)}; i++) out[i] = 0;"
     return f"{zero}\n    {layouts.call('pack', type_, f'&{target}', 'out', '0')};"
 
 

@@ -257,7 +257,7 @@ def test_bounds_with_one_text_have_one_number(tmp_path: Path) -> None:
     layouts = Layouts(types=[type_])
     layouts.names.claim(("type", layouts.shape(type_)), "State")
     state = build_packed_state(layouts, type_)
-    assert state.bounds == ("field_0[]: 0..2", "field_1: 0..5")
+    assert state.bounds == {"field_0[]: 0..2": 1, "field_1: 0..5": 2}
     exported = (
         "int bound(int a, int b, int c)\n"
         "{\n    State s = { .field_0 = { a, b }, .field_1 = c };\n    uint64_t words[1];\n"
