@@ -19,8 +19,7 @@ from attrs import field, frozen
 
 from checker.lang import source
 from checker.lang.errors import Location
-
-nested_code = source.nested_code  # `lang` needs it too
+from checker.lang.source import nested_code
 
 Scope = Literal["global", "closure", "import"]
 
@@ -104,6 +103,8 @@ class Uses:
     references: tuple[Reference, ...]
     attributes: tuple[tuple[str, int], ...]
     """The attributes that the code reads from local values, each with the line of its first use."""
+    assigned: tuple[tuple[str, int], ...]
+    """Likewise, the attributes that it assigns or deletes on any object."""
     format_lines: tuple[int, ...]
     """The lines that format a value as a string, except for the message of an exception."""
     strings: tuple[str, ...]
@@ -122,11 +123,10 @@ def scan(code: CodeType) -> Uses:
 
 @lru_cache(maxsize=10_000)
 def _scan(code: CodeType, *_position: object) -> Uses:
-    """Cached implementation of `scan`. The cache key includes the position, since distinct code objects can
-    be equal.
-    """
+    """Implement `scan`. The cache key includes the position, since distinct code objects can be equal."""
     references: list[Reference] = []
     attributes: dict[str, int] = {}
+    assigned: dict[str, int] = {}
     format_lines: list[int] = []
     strings: list[str] = []
     for inner in nested_code(code):
@@ -150,13 +150,25 @@ def _scan(code: CodeType, *_position: object) -> Uses:
                 )
             elif step.opname in _ATTRIBUTES:
                 attributes.setdefault(str(step.argval), _line(step, inner))
-            elif (step.opname in _FORMATS or _is_percent_format(steps, index)) and not _is_raised(
-                steps, index
-            ):
-                format_lines.append(_line(step, inner))
+            elif step.opname == "MATCH_CLASS":  # the instruction before it loads the keywords of the pattern
+                keywords = steps[index - 1].argval
+                if isinstance(keywords, tuple):
+                    for name in keywords:
+                        attributes.setdefault(name, _line(step, inner))
+            elif step.opname in ("STORE_ATTR", "DELETE_ATTR"):
+                assigned.setdefault(step.argval, _line(step, inner))
+            elif step.opname in _FORMATS or _is_percent_format(steps, index):
+                if not _is_raised(steps, index):
+                    format_lines.append(_line(step, inner))
             elif step.opcode in dis.hasconst and isinstance(step.argval, str):
                 strings.append(step.argval)
-    return Uses(tuple(references), tuple(attributes.items()), tuple(format_lines), tuple(strings))
+    return Uses(
+        tuple(references),
+        tuple(attributes.items()),
+        tuple(assigned.items()),
+        tuple(format_lines),
+        tuple(strings),
+    )
 
 
 def _instructions(code: CodeType) -> Sequence[dis.Instruction]:
@@ -169,7 +181,8 @@ def _disassemble(code: CodeType, _position: bytes) -> Sequence[dis.Instruction]:
 
 
 def _line(step: dis.Instruction, code: CodeType) -> int:
-    return (step.positions and step.positions.lineno) or code.co_firstlineno
+    line = step.positions.lineno if step.positions else None
+    return line or code.co_firstlineno
 
 
 def _span(step: dis.Instruction) -> _Span | None:

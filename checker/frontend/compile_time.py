@@ -21,6 +21,7 @@ from checker.frontend.classes import user_classes
 from checker.frontend.owners import is_generated, is_trusted_module, is_user_class, is_user_function
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
+from checker.lang.held_values import list_held
 from checker.lang.hints import field_hints, members, strip_annotated
 from checker.lang.introspection import is_record_class
 from checker.lang.plain import field_names, is_mutable_value
@@ -137,8 +138,9 @@ class _Purity(Walker):
             self.follow(self.find_attribute(cls, "__new__"), origin)
             for name in field_names(cls):
                 self.follow(factories_of(cls, name), origin)
-            for field in attrs.fields(cls) if attrs.has(cls) else ():
-                self.follow([field.converter, field.validator], origin)
+            if attrs.has(cls):
+                for field in attrs.fields(cls):
+                    self.follow([field.converter, field.validator], origin)
         else:
             self.is_known &= issubclass(cls, Sort | BaseException)
 
@@ -147,7 +149,7 @@ class _Purity(Walker):
         if isinstance(value, Enum | Sort):
             self.follow([cls], origin)
         elif cls in _MEMBERS:
-            self.follow((getattr(value, name, None) for name in ("fget", "fset", "__func__")), origin)
+            self.follow(list_held(value), origin)
         elif cls in _DATA or is_record_class(cls):
             self.reaches_mutable |= is_mutable_value(value)
             super().visit_object(value, origin)

@@ -75,11 +75,11 @@ class SetHooks:
 
     def add(self, roots: Iterable[Any]) -> None:
         """Cover further code."""
-        self._groups.append(BuiltSets(self._code.visit(roots), _IDS))
+        self._groups.append(BuiltSets(self._code.find_functions(roots), _IDS))
 
     def lacks(self, names: dict[str, Any]) -> bool:
         """True if the module with these globals is not covered."""
-        return id(names) not in self._code.namespaces
+        return id(names) not in self._code.module_globals
 
     def install(self) -> None:
         """Install them for good."""

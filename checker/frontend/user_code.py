@@ -1,57 +1,67 @@
-"""Finds the user's functions and modules that some objects lead to, through globals, classes and wrappers."""
+"""Finds all the functions in the user's modules that some objects lead to, whether or not any code names them.
+
+A framework may call any function of a module, so this walk takes each module and class whole.
+"""
 
 from __future__ import annotations
 
 import gc
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from types import FunctionType, ModuleType
 from typing import Any
 
-from checker.frontend.confinement.cells import read_closure
 from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
+from checker.frontend.walker import Origin, Walker
+from checker.lang.held_values import list_held
 
 MODULE = "module "
 """The prefix of a fact that names a module whose code has run, although no other module leads to it."""
 
 
-def list_roots(model: type[Any], facts: Iterable[str]) -> list[Any]:
+def list_roots(model: type[Any], facts: Iterable[str]) -> tuple[Any, ...]:
     """Return the objects that lead to the code of a model."""
-    return [model, *(sys.modules.get(each.removeprefix(MODULE)) for each in facts if each.startswith(MODULE))]
+    names = [fact.removeprefix(MODULE) for fact in facts if fact.startswith(MODULE)]
+    return model, *map(sys.modules.get, names)
 
 
-class UserCode:
-    """A walk that can be continued. `namespaces` has the globals of the modules so far, by id."""
+class UserCode(Walker):
+    """A walk that can be continued. `module_globals` has the globals of the modules found so far, by id."""
 
     def __init__(self) -> None:
-        self.namespaces: dict[int, dict[str, Any]] = {}
-        self._seen: dict[int, Any] = {}
+        super().__init__()
+        self.module_globals: dict[int, dict[str, Any]] = {}
+        self._functions: list[FunctionType] = []
 
-    def visit(self, roots: Iterable[Any]) -> Iterator[FunctionType]:
-        """Yield the functions that are new. No code of the user's runs, not even that of a lazy object."""
-        pending = list(roots)
-        while pending:
-            value = pending.pop()
-            if id(value) in self._seen:
-                continue
-            self._seen[id(value)], cls = value, type(value)
-            if cls is FunctionType:
-                cells = filter(read_closure, value.__closure__ or ())
-                pending += [*(cell.cell_contents for cell in cells), vars(value).get("__wrapped__")]
-                if owner_of(value.__code__.co_filename) is Owner.USER:
-                    pending += self._enter(value.__globals__)
-                    yield value
-            elif cls is ModuleType:
-                pending += self._enter(vars(value)) if owner_of_module(value) is Owner.USER else ()
-            elif issubclass(cls, type):
-                if owner_of_class(value) is Owner.USER:
-                    pending += [*value.__mro__, *vars(value).values(), sys.modules.get(value.__module__)]
-            else:  # a wrapper or a registry holds functions, directly or in a dict
-                parts = gc.get_referents(value)
-                parts += [item for part in parts if type(part) is dict for item in part.values()]
-                pending += [cls, *(part for part in parts if type(part) is FunctionType)]
+    def find_functions(self, roots: Iterable[Any]) -> list[FunctionType]:
+        """Return the user's functions that `roots` lead to, and that no earlier call has returned."""
+        self._functions = []
+        self.follow(roots, Origin())
+        self.run()
+        return self._functions
 
-    def _enter(self, names: dict[str, Any]) -> list[Any]:
-        is_new = id(names) not in self.namespaces
-        self.namespaces[id(names)] = names
-        return list(names.values()) if is_new else []
+    def visit(self, value: Any, origin: Origin) -> None:
+        """Follow a value without running the user's code. Even `isinstance` would evaluate a lazy object."""
+        cls = type(value)
+        self.follow(list_held(value), origin)
+        if cls is FunctionType:
+            if owner_of(value.__code__.co_filename) is Owner.USER:
+                self._functions.append(value)
+                self._add_globals(value.__globals__)
+        elif cls is ModuleType:
+            if owner_of_module(value) is Owner.USER:
+                self._add_globals(vars(value))
+        elif issubclass(cls, type):
+            if owner_of_class(value) is Owner.USER:
+                self.follow(
+                    [*value.__mro__, *vars(value).values(), sys.modules.get(value.__module__)], origin
+                )
+        else:  # a registry holds functions, directly or in a dict
+            parts = gc.get_referents(value)
+            parts += [item for part in parts if type(part) is dict for item in part.values()]
+            self.follow([cls, *(part for part in parts if type(part) is FunctionType)], origin)
+
+    def _add_globals(self, names: dict[str, Any]) -> None:
+        if id(names) not in self.module_globals:
+            self.module_globals[id(names)] = names
+            self.follow(list(names.values()), Origin())

@@ -3,6 +3,10 @@
 The type of a local value is not known, so `x.name` may mean the attribute `name` of any class or module that the walk
 has found. The walk therefore covers more than can run. A rule subclasses `Walker`, and overrides a `visit_` method to
 inspect a value or to follow fewer edges.
+
+For most rules, such as symmetry, a missing edge can hide a violation, while an extra one only costs time. So a new way
+to reach code belongs here or in `checker.lang.held_values`, and not in one rule. The rules that report errors in a
+spec have the opposite risk, and follow fewer edges.
 """
 
 from __future__ import annotations
@@ -12,8 +16,7 @@ import weakref
 from collections import deque
 from collections.abc import Collection, Iterable
 from contextlib import suppress
-from functools import cached_property, partial
-from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
+from types import FunctionType, MemberDescriptorType, ModuleType
 from typing import Any, TypeVar, get_args
 
 import attrs
@@ -22,9 +25,16 @@ from attrs import frozen
 from checker.frontend.bytecode import Reference, scan
 from checker.frontend.classes import user_classes
 from checker.frontend.confinement.objects import attributes_of, native_base
-from checker.frontend.owners import is_quorate_module, is_trusted_module, is_user_class, is_user_function
+from checker.frontend.owners import (
+    is_generated,
+    is_quorate_module,
+    is_trusted_module,
+    is_user_class,
+    is_user_function,
+)
 from checker.frontend.references import MISSING, resolve
 from checker.lang.errors import Location
+from checker.lang.held_values import list_attached, list_enclosed, list_held
 from checker.lang.hints import is_alias
 from checker.lang.introspection import is_plain_class, own_attributes
 from checker.lang.model import Universe
@@ -32,7 +42,7 @@ from checker.lang.plain import field_names
 from checker.lang.shared import default_of
 from checker.lang.source import origin_of
 from checker.lang.values import Bag, Map
-from checker.lang.wrappers import as_written
+from checker.lang.wrappers import as_written, strip_wrappers
 
 Namespace = type[Any] | ModuleType
 
@@ -42,26 +52,13 @@ _ATOMS = (bool, int, float, str, bytes, type(None), MemberDescriptorType, TypeVa
 _BY_NAME = {"attrgetter", "getattr", "methodcaller"}
 """Functions that take the name of an attribute as a string."""
 
-_FORMATTERS = {"__format__", "__repr__", "__str__"}
-"""Special methods that run only when a value is formatted."""
-
-_WRAPPERS: dict[type[Any], tuple[str, ...]] = {
-    BuiltinFunctionType: ("__self__",),
-    MethodType: ("__func__", "__self__"),
-    cached_property: ("func",),
-    classmethod: ("__func__",),
-    partial: ("func", "args", "keywords"),
-    property: ("fget",),
-    staticmethod: ("__func__",),
-}
-"""The attributes in which each type of callable keeps its function and bound arguments."""
+_IGNORED_METHODS = {"__format__", "__repr__", "__str__", "__init_subclass__"}
+"""Special methods that run only when a value is formatted, or when a class is defined."""
 
 
 @frozen
 class Origin:
-    """Where the walk found a value. `root` describes the starting point, and `at` locates the last reference,
-    if known.
-    """
+    """Where the walk found a value. `root` describes the start, and `at` locates the last reference, if known."""
 
     root: str = ""
     at: Location | None = None
@@ -107,16 +104,10 @@ class Walker:
                 self.follow(self.find_attribute(namespace, name), origin)
 
     def add_class(self, cls: type[Any]) -> None:
-        """Register a user's class, and follow the special methods that Python calls without naming them."""
+        """Register a user's class, and follow the code that runs without being named."""
         if cls in self._namespaces or not is_user_class(cls):
             return
-        for owner in user_classes(cls):
-            special = [
-                value
-                for name, value in own_attributes(owner).items()
-                if name.startswith("__") and name not in _FORMATTERS and isinstance(value, FunctionType)
-            ]
-            self.follow(special, Origin(f"`{cls.__name__}`"))
+        self.follow(_list_implicit_code(cls), Origin(f"`{cls.__name__}`"))
         self.add_namespace(cls)
 
     def read_attribute(self, name: str, origin: Origin) -> None:
@@ -147,17 +138,20 @@ class Walker:
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         """Follow the defaults, outer names and attributes that a function uses.
 
-        In Quorate's own functions only attributes are followed, because that is how they call a spec's
-        handlers.
+        In Quorate's own functions only attributes are followed, because that is how they call a spec's handlers.
+        A function of the standard library can hold the user's code only in its closure.
         """
         code = function.__code__
         if is_user_function(function):
-            defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
-            self.follow(defaults, origin.in_line(function, code.co_firstlineno))
+            self.follow(list_attached(function), origin.in_line(function, code.co_firstlineno))
             for reference in scan(code).references:
                 if not reference.name.startswith("@"):  # pytest adds such names to assertions
                     self.visit_reference(function, reference, origin.in_line(function, reference.line))
+            for name, line in scan(code).assigned:  # it may have a setter
+                self.read_attribute(name, origin.in_line(function, line))
         elif not is_quorate_module(function.__module__):
+            if not is_generated(function):  # its numbers, such as the size of a cache, are not the spec's
+                self.follow([each for each in list_enclosed(function) if type(each) not in _ATOMS], origin)
             return
         for name, line in attributes_read(function):
             self.read_attribute(name, origin.in_line(function, line))
@@ -173,10 +167,12 @@ class Walker:
     def visit_class(self, cls: type[Any], origin: Origin) -> None:
         """Follow what instantiating a class may run."""
         self.add_class(cls)
-        if is_user_class(cls) and attrs.has(cls) and not issubclass(cls, Universe):
+        if not is_user_class(cls):
+            return
+        if attrs.has(cls) and not issubclass(cls, Universe):
             defaults = [field.default for field in attrs.fields(cls)]
             self.follow([getattr(default, "factory", default) for default in defaults], origin)
-        elif is_user_class(cls) and is_plain_class(cls):
+        elif is_plain_class(cls):
             self.follow([default_of(cls, name, calls=False) for name in field_names(cls)], origin)
 
     def visit_object(self, value: Any, origin: Origin) -> None:
@@ -190,6 +186,20 @@ class Walker:
         self.add_class(type(value))
         if not isinstance(value, Universe):
             self.follow(contents(value), origin)
+
+
+def _list_implicit_code(cls: type[Any]) -> list[Any]:
+    """Return the special methods of a class, and the converters and validators of its fields."""
+    code = [
+        value
+        for owner in user_classes(cls)
+        for name, value in own_attributes(owner).items()
+        if name.startswith("__") and name not in _IGNORED_METHODS
+        if isinstance(strip_wrappers(value), FunctionType)
+    ]
+    if attrs.has(cls) and not issubclass(cls, Universe):  # no step constructs a model
+        code += [hook for field in attrs.fields(cls) for hook in (field.converter, field.validator)]
+    return code
 
 
 def _is_alive(proxy: Any) -> bool:
@@ -212,8 +222,8 @@ def attributes_read(function: FunctionType) -> list[tuple[str, int]]:
 
 def contents(value: Any) -> list[Any]:
     """Return the values that an object holds: items, attributes and type arguments."""
-    parts = [getattr(value, name) for name in _WRAPPERS.get(type(value), ())]
     cls = type(value)
+    parts = [] if cls is FunctionType else list_held(value)
     if issubclass(cls, dict):  # a subclass may have attributes called `keys` or `values`
         parts += [*dict.keys(value), *dict.values(value)]
     elif issubclass(cls, Map):

@@ -9,6 +9,7 @@ from types import FunctionType
 from typing import Any
 
 from checker.lang import source
+from checker.lang.held_values import list_all_held
 from checker.lang.hints import field_hints
 from checker.lang.node_class import BaseNode, Role, handled_types
 from checker.lang.plain import hints_in, unbounded_fields
@@ -50,17 +51,20 @@ def _list_conditions(node: ast.AST) -> Sequence[ast.expr]:
 
 
 def _list_functions(classes: Iterable[type[Any]]) -> list[FunctionType]:
+    """Return the methods of these classes, and the functions that they lead to within their own modules."""
     owners = [base for cls in classes for base in cls.__mro__ if base not in Role.__mro__]
-    found: list[Any] = [*dict.fromkeys(owners)]
-    for item in found:  # the list grows
+    definitions: list[Any] = [*dict.fromkeys(owners)]
+    for item in definitions:  # the list grows
         if isclass(item):
-            parts = [getattr(x, "fget", None) or getattr(x, "__func__", x) for x in vars(item).values()]
+            parts = list(vars(item).values())
         else:
             tree = source.code_node(item.__code__)
             parts = [item.__globals__.get(x.id) for x in (source.nodes_in(tree, ast.Name) if tree else ())]
-        new = (x for x in parts if (isfunction(x) or isclass(x)) and x.__module__ == item.__module__)
-        found += [x for x in dict.fromkeys(new) if x not in found]
-    return [item for item in found if isfunction(item)]
+        for part in list_all_held(parts):
+            is_local = (isfunction(part) or isclass(part)) and part.__module__ == item.__module__
+            if is_local and part not in definitions:
+                definitions.append(part)
+    return [item for item in definitions if isfunction(item)]
 
 
 def _find_text_fields(classes: Sequence[type[BaseNode]], trees: Sequence[ast.AST]) -> set[str]:

@@ -29,10 +29,11 @@ from checker.frontend.owners import (
     owner_of_class,
 )
 from checker.frontend.picture_hooks import picture_hooks
-from checker.frontend.references import content, has_hidden_inputs, lookup, static_value
+from checker.frontend.references import has_hidden_inputs, lookup, static_value
 from checker.frontend.walker import Origin, Walker
 from checker.lang import protocol, source
 from checker.lang.cluster import Cluster
+from checker.lang.held_values import list_enclosed
 from checker.lang.hints import all_type_arguments, field_hints, readable_hints, type_arguments
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, Role, S, Universe, constants_of
@@ -107,7 +108,9 @@ class WholeProgram(Walker):
 
     def add_class(self, cls: type[Any]) -> None:
         """Record a class and its bases."""
-        for base in cls.__mro__ if user_classes(cls) else ():
+        if not user_classes(cls):
+            return
+        for base in cls.__mro__:
             if base in self.classes:
                 continue
             self.classes.append(base)
@@ -123,7 +126,7 @@ class WholeProgram(Walker):
             for name, value in declared_attributes(base):
                 if base in self._model.__mro__ and name in picture_hooks(self._model):
                     continue  # no step or property runs it
-                self.follow([value, getattr(value, "fset", None)], Origin())
+                self.follow([value], Origin())
                 if isinstance(value, property | cached_property):
                     self.computed.add(name)
                 if (function := _function_behind(value)) and _is_written(function):
@@ -144,7 +147,7 @@ class WholeProgram(Walker):
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         """Record how a function uses names."""
-        self.follow([*vars(function).values(), *map(content, function.__closure__ or ())], origin)
+        self.follow([*vars(function).values(), *list_enclosed(function)], origin)
         if not _is_written(function) or LOCAL_METHOD in vars(function):
             return
         if owner_of(function.__code__.co_filename) is Owner.INSTALLED:

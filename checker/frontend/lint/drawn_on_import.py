@@ -9,6 +9,7 @@ import ast
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from enum import Enum
+from functools import lru_cache
 from inspect import isclass, isfunction
 from typing import Any
 
@@ -30,26 +31,44 @@ _SOURCES = {
     **dict.fromkeys(("time", "time_ns", "now", "utcnow"), TIME),
     **dict.fromkeys(("monotonic", "monotonic_ns", "perf_counter"), DEADLINE),
 }
+_MODULES = frozenset({"uuid", "posix", "nt", "_socket", "secrets", "random", "time", "builtins"})
+"""The modules that define the `_SOURCES`. A method of `datetime` belongs to `builtins`."""
+
 _CONSTRUCTORS = ("__new__", "__init__", "__post_init__", "__attrs_post_init__")
 
 
-def find_drawn_values(roots: Iterable[Any]) -> Iterator[tuple[str, str, Location]]:
-    """Yield the name, the kind and the place of each such value that a function of the user's names."""
-    code, drawn = UserCode(), dict[str, tuple[str, Location]]()
-    used = {name for function in code.visit(roots) for name in names_in(function.__code__)}
+@lru_cache(maxsize=2)  # each search of a check asks again, and `diff` has two models
+def find_drawn_values(roots: tuple[Any, ...]) -> tuple[tuple[str, str, Location], ...]:
+    """Return the name, the kind and the location of each such value that one of the user's functions names."""
+    code = UserCode()
+    used = {name for function in code.find_functions(roots) for name in names_in(function.__code__)}
+    drawn: dict[str, tuple[str, Location]] = {}
     for _ in range(2):  # a module may use a value of one that is read after it
-        for names in code.namespaces.values():
-            tree = source.module_tree(file := str(names.get("__file__")))
+        for names in code.module_globals.values():
+            file = str(names.get("__file__"))
+            tree = source.module_tree(file)
             for name, value in _list_bindings(tree.body if tree else []):
-                known = (drawn.get(getattr(x, "id", None) or getattr(x, "attr", "")) for x in _walk(value))
-                ordered = _lists_set(value, names) and (ORDER, source.at_node(file, value))
-                if (
-                    found := next(filter(None, known), None)
-                    or _classify(value, names, set(), file)
-                    or ordered
-                ):
-                    drawn.setdefault(name, found)
-    yield from {place: (name, kind, place) for name, (kind, place) in drawn.items() if name in used}.values()
+                if name not in drawn and (draw := _find_draw(value, names, file, drawn)):
+                    drawn[name] = draw
+    by_location = {at: (name, kind, at) for name, (kind, at) in drawn.items() if name in used}
+    return tuple(by_location.values())
+
+
+def _find_draw(
+    value: ast.expr, names: dict[str, Any], file: str, drawn: dict[str, tuple[str, Location]]
+) -> tuple[str, Location] | None:
+    """Return the kind and the location of what an expression draws, itself or through a name in `drawn`."""
+    for node in _walk(value):
+        if (name := _name_of(node)) in drawn:
+            return drawn[name]
+    if draw := _classify(value, names, set(), file):
+        return draw
+    return (ORDER, source.at_node(file, value)) if _lists_set(value, names) else None
+
+
+def _name_of(node: ast.AST) -> str:
+    """Return the name of a variable or an attribute; an empty string for any other node."""
+    return node.id if isinstance(node, ast.Name) else getattr(node, "attr", "")
 
 
 def _list_bindings(body: Iterable[ast.AST]) -> Iterator[tuple[str, ast.expr]]:
@@ -57,10 +76,7 @@ def _list_bindings(body: Iterable[ast.AST]) -> Iterator[tuple[str, ast.expr]]:
     for node in body:
         match node:
             case ast.Assign([target, *_], value) | ast.AnnAssign(target, _, ast.expr() as value):
-                names = (
-                    getattr(each, "id", None) or getattr(each, "attr", None) for each in ast.walk(target)
-                )
-                yield from ((name, value) for name in names if name)
+                yield from ((name, value) for name in map(_name_of, ast.walk(target)) if name)
             case ast.FunctionDef(name, arguments) | ast.AsyncFunctionDef(name, arguments):
                 yield from ((name, each) for each in (*arguments.defaults, *arguments.kw_defaults) if each)
             case ast.If(test) if "__name__" in ast.unparse(test):
@@ -107,8 +123,9 @@ def _is_salted_set(node: ast.expr, names: dict[str, Any]) -> bool:
 
 def _walk(node: ast.AST) -> Iterator[ast.AST]:
     yield node
-    for child in () if isinstance(node, ast.Lambda) else ast.iter_child_nodes(node):
-        yield from _walk(child)
+    if not isinstance(node, ast.Lambda):
+        for child in ast.iter_child_nodes(node):
+            yield from _walk(child)
 
 
 def _classify(node: ast.AST, names: dict[str, Any], seen: set[int], file: str) -> tuple[str, Location] | None:
@@ -130,7 +147,3 @@ def _classify(node: ast.AST, names: dict[str, Any], seen: set[int], file: str) -
                 if tree is not None and (found := _classify(tree, part.__globals__, seen, own)):
                     return found[0], at
     return None
-
-
-_MODULES = frozenset({"uuid", "posix", "nt", "_socket", "secrets", "random", "time", "builtins"})
-"""A method of `datetime` belongs to the last."""

@@ -37,6 +37,7 @@ from checker.frontend.references import (
     static_value,
 )
 from checker.frontend.walker import Origin, Walker
+from checker.lang.held_values import list_attached, list_enclosed
 from checker.lang.hints import sort_sizes
 from checker.lang.model import Universe, constants_of
 from checker.lang.temporal import enabled, strongly_fair, taken, weakly_fair
@@ -177,7 +178,7 @@ class Footprint(Walker):
                     self.attributes.update(names)
                 case ast.Constant(value=str(text)):
                     self.strings.add(text)
-        self.walk([function.__defaults__, function.__kwdefaults__], Origin())
+        self.walk(list_attached(function), Origin())
         for path in free_paths(function):
             value = next((each for each in follow_path(function, path)[::-1] if each is not MISSING), MISSING)
             if me is None or len(path) != 2 or not self._is_method(value):
@@ -192,7 +193,7 @@ class Footprint(Walker):
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         """Scan one of the user's functions."""
         if is_trusted_module(function.__globals__.get("__name__")):  # a wrapper from the standard library
-            self.follow([function.__closure__], origin)
+            self.follow(list_enclosed(function), origin)
         else:
             self._scan(function)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from importlib.util import find_spec
 from types import FunctionType
@@ -19,10 +19,11 @@ from checker.frontend.classes import unwrap
 from checker.frontend.declared import Declaration
 from checker.frontend.methods import Method, find_method, hands_model_on, steps_of
 from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
-from checker.frontend.references import content, follow_path, free_paths, lookup
+from checker.frontend.references import follow_path, free_paths, lookup
 from checker.frontend.walker import Namespace, Origin, Walker
 from checker.lang import source
 from checker.lang.errors import CallError
+from checker.lang.held_values import list_held
 
 
 class ReachedCode(Walker):
@@ -53,22 +54,25 @@ class ReachedCode(Walker):
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         """Record a function. In a package's decorator, only find what it wraps."""
-        inner = [vars(function).get("__wrapped__")]
         if is_user_function(function) and (self._with_installed or is_own(function.__code__.co_filename)):
             self.functions.append(function)
             super().visit_function(function, origin)
-            for path in free_paths(function):  # `Base.helper(self)` runs what an override hides
-                inner += filter(unwrap, follow_path(function, path))
-            if isinstance(cls := lookup(function, "__class__"), type):  # and so does `super().helper()`
-                heirs = [each for each in (*self._owners, *self.classes) if cls in each.__mro__] or [cls]
-                for node in source.nodes_in(source.code_node(function.__code__) or ast.Pass(), ast.Attribute):
-                    if ast.unparse(node.value).startswith("super("):
-                        inner += [
-                            each.function for heir in heirs if (each := find_method(heir, node.attr, cls))
-                        ]
+            self.follow(self._find_overridden(function), origin)
         else:
-            inner += map(content, function.__closure__ or ())
-        self.follow(inner, origin)
+            self.follow(list_held(function), origin)
+
+    def _find_overridden(self, function: FunctionType) -> Iterator[Any]:
+        """Yield what `Base.helper(self)` and `super().helper()` may run, which `find_attribute` leaves out."""
+        for path in free_paths(function):
+            yield from filter(unwrap, follow_path(function, path))
+        cls, tree = lookup(function, "__class__"), source.code_node(function.__code__)
+        if not isinstance(cls, type) or tree is None:
+            return
+        subclasses = [each for each in (*self._owners, *self.classes) if cls in each.__mro__] or [cls]
+        for node in source.nodes_in(tree, ast.Attribute):
+            if ast.unparse(node.value).startswith("super("):
+                methods = (find_method(subclass, node.attr, cls) for subclass in subclasses)
+                yield from (method.function for method in methods if method is not None)
 
     def add_class(self, cls: type[Any]) -> None:
         """Record a class, unless an owner stands in for it."""
