@@ -62,12 +62,22 @@ def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> di
     return weakened
 
 
-def is_failure(code: StepCode, node: ast.AST) -> bool:
-    """True for a `raise` that nothing catches. Like a failed assertion, it should never run."""
+def is_failure(code: StepCode, routine: Routine, node: ast.AST) -> bool:
+    """True for a `raise` that no handler in the steps could catch. Like a failed assertion, it should never run.
+
+    Such a line is exempt from running, so any handler counts, even one that `_may_be_caught` finds no call from.
+    """
     if not isinstance(node, ast.Raise):
         return False
     caught = {name for _, other in code.nodes for name in _list_caught(other)}
-    return caught.isdisjoint({_raised_class(node), *_CATCH_ALL})
+    return caught.isdisjoint(_list_exception_classes(routine, node) | _CATCH_ALL)
+
+
+def _list_exception_classes(routine: Routine, node: ast.Assert | ast.Raise) -> set[str]:
+    """Return the names of the class that a statement raises, and of its bases."""
+    name = "AssertionError" if isinstance(node, ast.Assert) else _raised_class(node)
+    cls = lookup(routine.function, name)
+    return {name, *(base.__name__ for base in getattr(cls, "__mro__", ()))}
 
 
 def _may_be_caught(code: StepCode, routine: Routine, node: ast.Assert | ast.Raise) -> bool:
@@ -75,9 +85,7 @@ def _may_be_caught(code: StepCode, routine: Routine, node: ast.Assert | ast.Rais
 
     A process may pass the exception on from a handler for everything, so those count as guards instead.
     """
-    name = "AssertionError" if isinstance(node, ast.Assert) else _raised_class(node)
-    cls = lookup(routine.function, name)
-    classes = {name, *(base.__name__ for base in getattr(cls, "__mro__", ()))}
+    classes = _list_exception_classes(routine, node)
     classes = classes - _CATCH_ALL if code.has_processes else classes | {"Exception", "BaseException"}
     sites: list[tuple[Routine, ast.AST]] = [(routine, node)]
     for home, site in sites:  # the list grows by the calls of each function
@@ -104,20 +112,21 @@ def _find_assertions(code: StepCode) -> Iterator[_Assertion]:
                 value = evaluate_flag(code, home, guard.test)
                 if value is None and test is not None:
                     guards.append([guard.wanted, *list_inputs(code, home, guard.test)])
-                    bypasses += guards[-1:] if _is_bypass(code, guard, site, test) else []
+                    if _is_bypass(code, guard, site, test):
+                        bypasses.append(guards[-1])
                 elif value == (not guard.wanted):
                     break
             else:
                 around = (outer for home, site in chain for outer, _ in home.ancestors(site))
                 handlers = [name for outer in around for name in _list_caught(outer) if name in _CATCH_ALL]
                 yield _Assertion(
-                    ast.unparse(node),
-                    source.at_node(routine.function.__code__.co_filename, node),
-                    inputs,
-                    guards + handlers,
-                    bypasses + handlers,
-                    test is None,
-                    _list_writes(code, *chain[-1], test),
+                    text=ast.unparse(node),
+                    at=source.at_node(routine.function.__code__.co_filename, node),
+                    inputs=inputs,
+                    guards=guards + handlers,
+                    bypasses=bypasses + handlers,
+                    gives_up=test is None,
+                    writes=_list_writes(code, *chain[-1], test),
                 )
 
 
@@ -189,7 +198,8 @@ def _list_caught(node: ast.AST) -> list[str]:
     if isinstance(node, ast.Try):
         handlers = (handler for handler in node.handlers if not isinstance(handler.body[-1], ast.Raise))
         types += [handler.type or ast.Name("BaseException") for handler in handlers]
-    for item in node.items if isinstance(node, ast.With) else ():
-        if isinstance(call := item.context_expr, ast.Call) and last_name(call.func) == "suppress":
-            types += call.args
+    elif isinstance(node, ast.With):
+        for item in node.items:
+            if isinstance(call := item.context_expr, ast.Call) and last_name(call.func) == "suppress":
+                types += call.args
     return [name for root in types for inner in ast.walk(root) if (name := last_name(inner))]

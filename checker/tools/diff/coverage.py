@@ -120,7 +120,7 @@ def _list_parts(code: StepCode, edits: dict[str, list[Any]]) -> Iterator[Part]:
         # Turning a flag off leaves a branch dead on purpose, so only the test itself has changed.
         numbers = {name: [x for x in each if type(x) is not bool] for name, each in values.items()}
         for node, parent in routine.parents.items():
-            if isinstance(node, ast.stmt) and not (_is_docstring(node) or is_failure(code, node)):
+            if isinstance(node, ast.stmt) and not (_is_docstring(node) or is_failure(code, routine, node)):
                 name, block = next(x for x in ast.iter_fields(parent) if type(x[1]) is list and node in x[1])
                 earlier = [each for each in block[: block.index(node)] if not _is_docstring(each)]
                 around = routine.name if parent is routine.node else _describe(parent, numbers)
