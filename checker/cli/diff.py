@@ -85,10 +85,7 @@ def command(
         from checker.cli.report_files import ReportFiles
         from checker.cli.streams import process
         from checker.cli.watch import watching
-        from checker.lang.errors import QuorateError, SpecError
-        from checker.report.errors import render_error
         from checker.report.gaps import GapReport
-        from checker.result.gaps import Gap, GapReason
         from checker.tools.diff.diff import ComparisonRequest
         from checker.tools.diff.versions import is_revision
 
@@ -96,7 +93,6 @@ def command(
         raise click.UsageError(f"diff compares two versions, but {len(versions)} were given")
     files = ReportFiles(form, output, reports)
     files.prepare()
-    differences: list[Difference] = []
     with watching() as watch, owning_process(bool(process)):
         request = ComparisonRequest(
             constants=constants,
@@ -111,28 +107,7 @@ def command(
             on_first_result=partial(_show_first_result, watch),
         )
         if len(versions) == 1 and is_revision(versions[0]):
-            pairs, gaps = _find_changed_specs(versions[0], request)
-            for pair in pairs:
-                instance = evolve(
-                    request,
-                    constants=pair.constants,
-                    old_constants=pair.old_constants,
-                    lemmas=pair.properties,
-                )
-                try:
-                    compared, caveats = _compare((pair.old, pair.new), instance)
-                except QuorateError as error:
-                    click.echo(render_error(error), err=True, nl=False)
-                    reason = GapReason.ERROR if isinstance(error, SpecError) else GapReason.REFUSED
-                    where = (
-                        note for note in error.problem.notes if " -c " in note
-                    )  # the constants that it needs
-                    gaps.append(
-                        Gap(pair.new, reason, ". ".join([error.problem.what, *where]), error.problem.at)
-                    )
-                else:
-                    differences += compared
-                    gaps += caveats
+            differences, gaps = _compare_with_revision(versions[0], request)
         else:
             differences, gaps = _compare(versions, request)
     report = evolve(GapReport.of(differences, gaps), verbose=verbose)
@@ -144,6 +119,35 @@ def _show_first_result(watch: Watch[Progress], result: Result) -> None:
     if result.violated:
         names = ", ".join(prop.name for prop in result.violated)
         watch.pin(f"The new version violates {names}. Ctrl-C skips the old version and shows the trace.\n")
+
+
+def _compare_with_revision(revision: str, request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
+    """Compare every spec that has changed since a revision. An error in one spec becomes a gap."""
+    from attrs import evolve
+
+    from checker.lang.errors import QuorateError, SpecError
+    from checker.report.errors import render_error
+    from checker.result.gaps import Gap, GapReason
+
+    differences: list[Difference] = []
+    pairs, gaps = _find_changed_specs(revision, request)
+    for pair in pairs:
+        pair_request = evolve(
+            request, constants=pair.constants, old_constants=pair.old_constants, lemmas=pair.properties
+        )
+        try:
+            compared, caveats = _compare((pair.old, pair.new), pair_request)
+        except QuorateError as error:
+            click.echo(render_error(error), err=True, nl=False)
+            reason = GapReason.ERROR if isinstance(error, SpecError) else GapReason.REFUSED
+            needed_constants = [note for note in error.problem.notes if " -c " in note]
+            gaps.append(
+                Gap(pair.new, reason, ". ".join([error.problem.what, *needed_constants]), error.problem.at)
+            )
+        else:
+            differences += compared
+            gaps += caveats
+    return differences, gaps
 
 
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
@@ -216,12 +220,10 @@ def _read_project_entries(
         if Path(file).name != project.FILE or not (root / file).is_file():
             continue
         at = Location(str(repository / file), 1)
+        if b"quorate" not in (root / file).read_bytes():
+            continue
         try:
-            entries = (
-                project.entries(root / file, check.command)
-                if b"quorate" in (root / file).read_bytes()
-                else []
-            )
+            entries = project.entries(root / file, check.command)
         except CallError as error:
             reason = GapReason.DOES_NOT_LOAD if root == repository else GapReason.DID_NOT_LOAD
             gaps.append(Gap(os.path.relpath(at.file), reason, error.problem.what, at))
@@ -232,9 +234,6 @@ def _read_project_entries(
             )
             name = os.path.relpath(spec, root) if is_path(spec) else spec
             constants = sorted(map(str, params.get("constants", ())))
-            listed.append(
-                Listed(
-                    name, tuple(constants), tuple(sorted(settings)), at, tuple(params.get("properties", ()))
-                )
-            )
+            properties = tuple(params.get("properties", ()))
+            listed.append(Listed(name, tuple(constants), tuple(sorted(settings)), at, properties))
     return listed

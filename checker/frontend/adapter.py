@@ -193,9 +193,10 @@ class Adapter:
             values = [before.value, *self._thaw_all(kinds[1:], frozen[1:], iteration)]
             pinned = list(self._pinned(before.value))
             result = self._call(function, model, values, state, is_pure=bool(calls.is_pure) and not iteration)
-            for position in mutable if iteration else ():
-                if _has_changed(kinds[position], values[position], frozen[position]):
-                    raise misuse.changed_argument(function, parameters[position - 1].name, state)
+            if iteration:
+                for position in mutable:
+                    if _has_changed(kinds[position], values[position], frozen[position]):
+                        raise misuse.changed_argument(function, parameters[position - 1].name, state)
             if result is None and not draft:
                 if not may_discard and self._close_and_compare(before, view, state):
                     raise misuse.discarded_changes(function, state)
@@ -481,7 +482,9 @@ class Adapter:
 
     def _keep_order(self, causes: Sequence[Choice]) -> None:
         """Raise Outgrown if one is the order of a dict. Lowered processes are run as coroutines instead."""
-        for cause in causes if self._may_widen and self._lowering is None else ():
+        if not self._may_widen or self._lowering is not None:
+            return
+        for cause in causes:
             if cause.kind is not None:
                 self._types.keep_order(cause.kind)
 
@@ -601,7 +604,9 @@ class Adapter:
 
     def _pinned(self, state: Any) -> Iterator[tuple[tuple[str, ...], tuple[Any, ...], Any]]:
         """Yield each object that a process holds on to, after its pinned path and the keys along that path."""
-        for path in self._lowering.pinned if self._lowering else ():
+        if not self._lowering:
+            return
+        for path in self._lowering.pinned:
             places: list[tuple[tuple[Any, ...], Any]] = [((), state)]
             for part in path:
                 places = [

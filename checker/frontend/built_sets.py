@@ -197,11 +197,12 @@ def _insert_hooks(tree: ast.Module) -> None:
 
 
 def _bind(code: CodeType, hooks: dict[str, Any]) -> CodeType:
-    constants = (
-        _bind(x, hooks) if isinstance(x, CodeType) else hooks.get(x, x) if type(x) is str else x
-        for x in code.co_consts
-    )
-    return code.replace(co_consts=tuple(constants))
+    def bind(constant: Any) -> Any:
+        if isinstance(constant, CodeType):
+            return _bind(constant, hooks)
+        return hooks.get(constant, constant) if type(constant) is str else constant
+
+    return code.replace(co_consts=tuple(map(bind, code.co_consts)))
 
 
 @lru_cache(maxsize=64)

@@ -25,7 +25,9 @@ def find_stale_caches(declaration: Declaration) -> Iterator[tuple[str, Location 
     ):
         cls = python_class(record.cls)
         members = {name: item for base in reversed(user_classes(cls)) for name, item in vars(base).items()}
-        for name, item in () if issubclass(cls, BaseNode) else members.items():
+        if issubclass(cls, BaseNode):
+            continue
+        for name, item in members.items():
             if type(item) is not cached_property:
                 continue
             read, fields = set(names_in(item.func.__code__)), dict(record.fields)

@@ -122,23 +122,23 @@ def describe(kind: FiniteType) -> str:
 
 def _check_faults(cls: type[Any], values: Mapping[str, Any]) -> None:
     """A model of node classes may declare these constants again, without their bounds."""
-    problems = [
-        (name, f"{name} = {values[name]!r} is not a number from 0 on", "Choose 0 or more.")
-        for name in ("disk_losses", *(("drift", "max_delay") if issubclass(cls, TimedCluster) else ()))
-        if not (
-            (type(values[name]) is int and values[name] >= 0) or (name, values[name]) == ("max_delay", None)
-        )
-    ]
-    if not problems and (losses := values["disk_losses"]) > max(0, values["crashes"]):
-        what = f"disk_losses = {losses} is more than crashes = {values['crashes']}"
-        problems = [
-            (
-                "disk_losses",
-                what,
-                f"A node loses its disk while it is down, so set crashes to at least {losses}.",
+    timing = ("drift", "max_delay") if issubclass(cls, TimedCluster) else ()
+    for name in ("disk_losses", *timing):
+        value = values[name]
+        is_unlimited = name == "max_delay" and value is None
+        if not is_unlimited and (type(value) is not int or value < 0):
+            raise _fault_error(
+                cls, name, f"{name} = {value!r} is not a number from 0 on", "Choose 0 or more."
             )
-        ]
-    for name, what, instead in problems:
-        is_own = any(name in vars(owner) for owner in list_own_classes(cls))
-        at = (source.at_field(cls, name) if is_own else None) or source.at_class(cls)
-        raise CallError("constant/outside-type", what, instead=instead, at=at)
+    losses, crashes = values["disk_losses"], values["crashes"]
+    if losses > max(0, crashes):
+        instead = f"A node loses its disk while it is down, so set crashes to at least {losses}."
+        raise _fault_error(
+            cls, "disk_losses", f"disk_losses = {losses} is more than crashes = {crashes}", instead
+        )
+
+
+def _fault_error(cls: type[Any], name: str, what: str, instead: str) -> CallError:
+    is_own = any(name in vars(owner) for owner in list_own_classes(cls))
+    at = source.at_field(cls, name) if is_own else None
+    return CallError("constant/outside-type", what, instead=instead, at=at or source.at_class(cls))

@@ -134,8 +134,9 @@ class Draft:
         self._copies = [field.take(getattr(state, field.name), iteration) for field in view.fields]
         values = {name: copy.value for name, copy in zip(view.names, self._copies, strict=True)}
         self.value: Any = view.drafts.build(values) if view.is_whole else object.__new__(view.drafts.cls)
-        for name, value in () if view.is_whole else values.items():
-            object.__setattr__(self.value, name, value)
+        if not view.is_whole:
+            for name, value in values.items():
+                object.__setattr__(self.value, name, value)
         self._attributes = len(getattr(self.value, "__dict__", ()))
 
     def close(self, after: Any, outside: Mapping[int, Any]) -> Part | None:

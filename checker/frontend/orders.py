@@ -45,7 +45,9 @@ class Choice(NamedTuple):
     @property
     def collection(self) -> str:
         """What is iterated over, in words."""
-        return "a dict" if self.kind else BUILT_SET if self.is_built else "a set"
+        if self.kind:
+            return "a dict"
+        return BUILT_SET if self.is_built else "a set"
 
     @property
     def at(self) -> Location | None:

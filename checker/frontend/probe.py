@@ -87,8 +87,11 @@ class _Literals(Walker):
         self._guesses = guesses
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
-        for code in nested_code(function.__code__) if is_user_function(function) else ():
-            self.follow([value for value in code.co_consts if type(value) in (int, tuple, frozenset)], origin)
+        if is_user_function(function):
+            for code in nested_code(function.__code__):
+                self.follow(
+                    [value for value in code.co_consts if type(value) in (int, tuple, frozenset)], origin
+                )
         super().visit_function(function, origin)
 
     def visit_object(self, value: Any, origin: Origin) -> None:

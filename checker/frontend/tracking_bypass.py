@@ -25,7 +25,7 @@ def find_bypass(classes: Iterable[type[Any]]) -> str | None:
                 tree = ast.parse(Path(file).read_bytes())
             except (OSError, SyntaxError, ValueError):
                 return f"the source of `{module.__name__}` is not available"
-            for node in filter(_is_bypass, ast.walk(tree)):
+            if node := next(filter(_is_bypass, ast.walk(tree)), None):
                 return f"{file}:{getattr(node, 'lineno', 1)} has `{ast.unparse(node):.60}`"
         modules += {*map(inspect.getmodule, vars(module).values())} - {None, *modules}
     return None

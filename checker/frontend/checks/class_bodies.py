@@ -45,7 +45,9 @@ def _redefinitions(body: Sequence[ast.stmt]) -> Iterator[tuple[_Definition, _Def
     names = Counter(_name(statement) for statement in body)
     repeated = {name for name, number in names.items() if number > 1} - {"", "_"}
     unused: dict[str, _Definition] = {}
-    for statement in body if repeated else ():
+    if not repeated:
+        return
+    for statement in body:
         for name in _names_read(statement):
             unused.pop(name, None)
         name = _name(statement)
@@ -103,7 +105,9 @@ def _check_field_overrides(cls: type[Any], file: str, node: ast.ClassDef) -> Non
     inherited = {field.name for field in vars(cls).get("__attrs_attrs__", ()) if field.inherited}
     # A class that a tool has derived has the source of its base.
     is_namesake = any(source.class_node(base) == (file, node) for base in cls.__bases__)
-    for statement in () if is_namesake else node.body:
+    if is_namesake:
+        return
+    for statement in node.body:
         if not isinstance(statement, ast.Assign):
             continue
         for target in statement.targets:
@@ -165,7 +169,9 @@ def _marks_above(cls: type[Any], function: ast.FunctionDef | ast.AsyncFunctionDe
 def find_shadowed(file: str) -> Iterator[Problem]:
     """Yield a note for each name that a file defines twice, if either definition is a class."""
     tree = source.module_tree(file)
-    for first, second in _redefinitions(tree.body) if tree else ():
+    if tree is None:
+        return
+    for first, second in _redefinitions(tree.body):
         if isinstance(first, ast.ClassDef) or isinstance(second, ast.ClassDef):
             yield note(
                 "unused/shadowed",

@@ -31,7 +31,9 @@ def check_extensions(cls: type[Any]) -> None:
     larger = {old: new for old, new in extended_types(cls).items() if is_larger_record(old, new)}
     for old, new in larger.items():
         _check_fields(old, new)
-    for name, function in _effective_methods(cls) if larger else ():
+    if not larger:
+        return
+    for name, function in _effective_methods(cls):
         for node, record in _record_constructions(function):
             if record in larger:
                 raise _lost_fields_error(cls, name, function, node, record, larger[record])

@@ -39,8 +39,8 @@ def check_goals(cls: type[Any]) -> None:
                     raise SpecError(
                         "model/consistency", "this line declares no property", instead=instead, at=at
                     )
-    for name in (name for name in dir(cls) if isinstance(getattr_static(cls, name), Consistency)):
-        what = f"`{name}` is a consistency model, and is not in the body of a model of node classes"
+    if misplaced := [name for name in dir(cls) if isinstance(getattr_static(cls, name), Consistency)]:
+        what = f"`{misplaced[0]}` is a consistency model, and is not in the body of a model of node classes"
         raise SpecError(
             "model/consistency",
             what,

@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from copy import deepcopy
 from inspect import iscoroutinefunction
-from itertools import islice
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -126,12 +125,13 @@ class _PurityWalker(Walker):
             self.read_attribute(name, origin)
         if is_quorate_module(value.__module__):  # such as `Cluster`, which calls the handlers of a protocol
             return
-        for read in islice(external_reads(value), 1):
+        if read := next(external_reads(value), None):
             self.errors.add(self._error(origin.root, value, read))
         references = scan(value.__code__).references
         self.follow([lookup(value, use.name) for use in references if use.scope == "global"], origin)
-        for use in () if self._has_processes else references:  # with processes, the adapter sees each call
-            self._check_needs_no_process(origin.root, value, use)
+        if not self._has_processes:  # with processes, the adapter sees each call
+            for use in references:
+                self._check_needs_no_process(origin.root, value, use)
 
     def _check_needs_no_process(self, name: str, function: FunctionType, use: Reference) -> None:
         value, rest = resolve(function, use)

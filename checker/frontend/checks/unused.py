@@ -125,8 +125,9 @@ def _check_methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator
 def _check_spelling(owner: type[Any], name: str, function: FunctionType) -> Problem | None:
     """Return a note if a method's name is close to that of a handler or an inherited method."""
     if issubclass(owner, NodeProtocol):
-        for intended in get_close_matches(name, HANDLERS, n=1, cutoff=MIN_SIMILARITY):
-            return _misspelt_handler(owner, name, intended)
+        matches = get_close_matches(name, HANDLERS, n=1, cutoff=MIN_SIMILARITY)
+        if matches:
+            return _misspelt_handler(owner, name, matches[0])
     inherited = {
         other: base
         for base in reversed(owner.__mro__[1:])
@@ -332,7 +333,9 @@ def _check_durability_marks(cls: type[Any], state: type[Any]) -> Iterator[Proble
 def _check_module_functions(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
     """Report unused module-level functions that look like properties."""
     for module in modules_of(cls):
-        for name, value in list(vars(module).items()) if module.__name__ == cls.__module__ else ():
+        if module.__name__ != cls.__module__:
+            continue
+        for name, value in list(vars(module).items()):
             if _is_predicate(module, value, state) and _is_unused(cls, name):
                 yield note(
                     "unused/predicate",

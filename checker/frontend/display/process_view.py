@@ -261,7 +261,9 @@ class ProcessView:
     def describe_path(self, path: str) -> str:
         """Reword the path of a value inside a generated field, such as `client[].old_2`. Return others unchanged."""
         field, *parts = re.findall(r"\w+", path) or [""]
-        for process in self.lowering.processes if self.lowering else ():
+        if not self.lowering:
+            return path
+        for process in self.lowering.processes:
             if field in (process.field, process.late, process.shared, *process.gathers):
                 points = [point for point in self.awaits.values() if point.process == process]
                 names = [local.name for point in points for local in point.locals if local.field in parts]
@@ -295,7 +297,9 @@ def _callee(call: ast.Call) -> str:
 def _assertion_message(at: Location) -> str:
     """Return the source after the condition of the `assert` at a location; an empty string if there is none."""
     tree = source.module_tree(at.file)
-    for node in ast.walk(tree) if tree else ():
+    if tree is None:
+        return ""
+    for node in ast.walk(tree):
         if isinstance(node, ast.Assert) and node.lineno == at.line and node.msg:
             return f", {ast.unparse(node.msg)}"
     return ""

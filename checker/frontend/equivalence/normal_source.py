@@ -174,7 +174,10 @@ class _Rewriter:
                 is_loop = isinstance(node, LOOPS) and inner is node.body
                 is_def = isinstance(node, source.Definition)
                 ending = jump if is_last and index == len(block) - 1 else None
-                ending = ast.Continue if is_loop else ast.Return if is_def else ending
+                if is_loop:
+                    ending = ast.Continue
+                elif is_def:
+                    ending = ast.Return
                 if self._rewrite(inner, ending, in_loop=(in_loop or is_loop) and not is_def):
                     return True
         return False
@@ -533,7 +536,9 @@ def _list_jumps(block: Block, kind: type[ast.stmt]) -> Iterator[Any]:
     for node in block:
         if isinstance(node, kind):
             yield node
-        for inner, _ in () if isinstance(node, source.Definition) else _list_blocks(node):
+        if isinstance(node, source.Definition):
+            continue
+        for inner, _ in _list_blocks(node):
             if not (kind is ast.Break and isinstance(node, LOOPS) and inner is node.body):
                 yield from _list_jumps(inner, kind)
 

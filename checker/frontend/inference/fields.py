@@ -20,8 +20,9 @@ _SEQUENCE: Types = (SeqType(TupleType(()), None),)
 def add_fields(fields: dict[str, Types], types: Iterable[FiniteType]) -> None:
     """Add the fields of the records among `types` to a table of types by field name."""
     for record in types:
-        for name, field in record.fields if isinstance(record, RecordType) else ():
-            fields[name] = tuple(dict.fromkeys((*fields.get(name, ()), field)))
+        if isinstance(record, RecordType):
+            for name, field in record.fields:
+                fields[name] = tuple(dict.fromkeys((*fields.get(name, ()), field)))
 
 
 class FieldTypes:

@@ -113,7 +113,8 @@ class _Flow:
             # Any other annotation may name the real client, for which the spec passes a service.
             if not (isinstance(hint, type) and issubclass(hint, Shared)) or issubclass(hint, Service):
                 at = source.at_node(target.file, node)
-                self.pairs += [(pending, at)] if pending else []
+                if pending:
+                    self.pairs.append((pending, at))
                 return at
         return _join(after) if after else pending
 

@@ -110,8 +110,10 @@ def _suggest_fix(value: ast.expr, call: ast.expr) -> str:
     if isinstance(value, ast.BinOp):
         base = value.left
     elif isinstance(call, ast.Call):
-        method = isinstance(call.func, ast.Attribute) and _is_method(call)
-        base = call.func.value if method else call.args[0] if call.args else call  # type: ignore[attr-defined]
+        if isinstance(call.func, ast.Attribute) and _is_method(call):
+            base = call.func.value
+        else:
+            base = call.args[0] if call.args else call
     text = ast.unparse(value)
     if isinstance(base, ast.Attribute):
         change = f"evolve({ast.unparse(base.value)}, {base.attr}={text})"

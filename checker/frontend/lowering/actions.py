@@ -369,7 +369,8 @@ class ProcessWriter:
 
     def _write_has_ended(self) -> None:
         tables = [self.setting.own(gather.suffix) for gather in self.builder.gathers]
-        tables += [self._late_groups()] if self.process.late else []
+        if self.process.late:
+            tables.append(self._late_groups())
         code = "".join(f"if {table}:\n    return False\n" for table in tables)
         body = lines(f"{code}frame = {self.setting.own()}", self.at)
         for point, frame in self.frames.items():

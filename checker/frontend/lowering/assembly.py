@@ -329,8 +329,9 @@ class _Assembly:
                 step.choices,
                 step.domains[len(step.domains) - len(step.choices) :],
             )
-            for method in (name, *step.domains) if start else ():
-                setattr(vars(cls)[method], GUARD, partial(_is_at, step, awaits[step.point].frame))  # type: ignore[index]
+            if start:
+                for method in (name, *step.domains):
+                    setattr(vars(cls)[method], GUARD, partial(_is_at, step, awaits[step.point].frame))  # type: ignore[index]
         pinned: dict[Path, Location] = {}
         for writer in self.writers:
             for point, layout in writer.analysis.layouts.items():

@@ -373,7 +373,8 @@ class Builder(ABC):
         for at, classes in region.clauses:
             entries = (label for way, label in ways if _is_handled_fault(way, classes))
             awaits = any(isinstance(operation, Wait) for operation in self.operations[start:])
-            self.clauses += [Clause(at, classes, awaits, tuple(entries))] if at else []
+            if at:
+                self.clauses.append(Clause(at, classes, awaits, tuple(entries)))
             ways = [(way, label) for way, label in ways if not issubclass(way.cls, classes)]
         self.emit(Jump(end := Label()))
         for way, label in region.exits.values():

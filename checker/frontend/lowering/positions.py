@@ -125,7 +125,8 @@ def _write_calls_at(positions: list[Position]) -> Iterator[str]:
     for position in positions:
         point, process = position.point, position.process
         tables = [(point.gather, "group.running")] if point and point.gather else []
-        tables += [(process.late, "group")] if point and point.kind == "call" and process.late else []
+        if point and point.kind == "call" and process.late:
+            tables.append((process.late, "group"))
         lists = [
             f"[frame for group in {_own(process, field)}.values() for frame in {frames}.values() "
             f"if isinstance(frame, {position.frame.__name__})]"

@@ -128,12 +128,12 @@ class LoweredStep:
         """The indices of the step's `Choose` operations, each before those that it can lead to."""
         indices = [index for index in self._reached if isinstance(self._operations[index], Choose)]
         later = {index: reach(self._successors(index), self._successors) for index in indices}
-        for index in (index for index in indices if index in later[index]):
+        if repeated := [index for index in indices if index in later[index]]:
             raise SpecError(
                 "process/not-lowered",
                 "this choice could be made several times in one step",
                 instead="Choose before the loop, or await in every iteration.",
-                at=self._operations[index].at,
+                at=self._operations[repeated[0]].at,
             )
         return sorted(indices, key=lambda index: -len(later[index] & set(indices)))
 

@@ -187,10 +187,9 @@ def match_pattern(b: Builder, pattern: ast.pattern, subject: str, fail: Label) -
             length = f"== {len(parts)}" if star == len(parts) else f">= {len(parts) - 1}"
             require(f"isinstance({subject}, (list, tuple, range)) and len({subject}) {length}")
             rest = f"{star}:len({subject}) - {len(parts) - star - 1}"
-            keys = [
-                index if index < star else rest if index == star else index - len(parts)
-                for index in range(len(parts))
-            ]
+            keys: list[int | str] = [*range(star)]
+            if star < len(parts):  # the parts after the star count from the end
+                keys += [rest, *range(star + 1 - len(parts), 0)]
             return match_all([(part, f"{subject}[{key}]") for part, key in zip(parts, keys, strict=True)])
         case ast.MatchMapping(key_nodes, parts, None):
             codes = [pure(b, key).code for key in key_nodes]

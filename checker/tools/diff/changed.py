@@ -166,9 +166,10 @@ def _list_definitions(code: StepCode) -> Iterator[_Definition]:
         if issubclass(cls, Enum):
             values = {name: each.value for name, each in cls.__members__.items()}
             yield _Definition((family, ""), cls.__name__, source.at_class(cls), values)
-        for name, hint in _list_fields(cls).items() if is_record_class(cls) and cls is not model else ():
-            at, default = source.at_field(cls, name), default_of(cls, name, calls=False)
-            yield _Definition((family, name), f"{cls.__name__}.{name}", at, default, hint)
+        if is_record_class(cls) and cls is not model:
+            for name, hint in _list_fields(cls).items():
+                at, default = source.at_field(cls, name), default_of(cls, name, calls=False)
+                yield _Definition((family, name), f"{cls.__name__}.{name}", at, default, hint)
 
 
 def _find_family(cls: type[Any], code: StepCode) -> str:

@@ -199,7 +199,11 @@ def with_old_definitions_at(
     matcher = PropertyMatcher(old, pair.searching.declare(attrs.evolve(pair.new_model, **constants)))  # type: ignore[misc]
     finished, states = larger.outcome == "holds" and not larger.unbounded, larger.states or MAX_STATES
     budget = max(MAX_STATES, UNREDUCED_FACTOR * states) if finished else states
-    scope: Scope = UNBOUNDED if larger.unbounded else new if larger.sample else budget
+    scope: Scope = budget
+    if larger.unbounded:
+        scope = UNBOUNDED
+    elif larger.sample:
+        scope = new
     verdicts = check_old_properties(names, original, matcher, pair.searching, scope)
     failing = {
         name: result for name, result in verdicts.items() if result.verdict.evidence is Evidence.VIOLATED

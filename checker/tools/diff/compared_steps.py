@@ -38,9 +38,11 @@ def with_steps(pair: VersionPair, diff: Difference) -> Difference:
         steps.limit(pair.request.max_states or shared_steps.DETAIL_STATES)
     only_new, only_old, why = steps.compare()
     diff = attrs.evolve(diff, only_new=only_new, only_old=only_old, behaviours=why)
-    for lost in diff.lost[:1]:
-        start = None if lost.new is None or lost.new.trace is None else steps.follow(lost.new.trace)
-        return attrs.evolve(diff, only_new=only_new or start, impossible_step=(start and start.steps) or None)
+    if diff.lost:
+        verdict = diff.lost[0].new
+        start = None if verdict is None or verdict.trace is None else steps.follow(verdict.trace)
+        impossible_step = start.steps if start and start.steps else None
+        return attrs.evolve(diff, only_new=only_new or start, impossible_step=impossible_step)
     sides = (side.trace.steps[-2:] for side in (only_new, only_old) if side and side.steps)
     paths = (change.path for before, after in sides for change in changes(before.visible, after.visible))
     fields = {name for path in paths for name in re.findall(r"\w+", path)}

@@ -70,9 +70,10 @@ class _Recheck:
         ):
             return {}
         amount = max(self.number, self.new.code.repetitions - self.old.code.repetitions)
-        for limit, value in self.base.items() if amount > 1 else ():
-            if (wanted := self.faults.clamp(limit, value + amount + 1)) > self.searched[limit]:
-                self._search({limit: wanted})
+        if amount > 1:
+            for limit, value in self.base.items():
+                if (wanted := self.faults.clamp(limit, value + amount + 1)) > self.searched[limit]:
+                    self._search({limit: wanted})
         if len(self.failed) == len(self.names):
             return {}
         model, names = self._instantiate(far)
@@ -140,8 +141,9 @@ class _Recheck:
         for limit, value in self.searched.items():
             if self.number > max(value, SMALL_NUMBER) and self.has_subject:
                 yield Obstacle.OUT_OF_REACH, f"{format_limit(limit)}={self.number}"
-        for counter in self.faults.fixed if self.faults.has_grown else ():
-            yield Obstacle.FIXED_LIMIT, counter
+        if self.faults.has_grown:
+            for counter in self.faults.fixed:
+                yield Obstacle.FIXED_LIMIT, counter
 
     def _avoids_the_end(self) -> bool:
         """True if an @at_end property may be gained by a new deadlock or failure, which the selection leaves out."""

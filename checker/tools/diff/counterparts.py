@@ -83,7 +83,11 @@ def convert(value: Any, find_old: Callable[[type[Any]], type[Any]]) -> Any:
         return Bag(convert(item, find_old) for item in value.elements())
     if cls not in (dict, Map, list, tuple, set, frozenset):
         return convert_record(value, old, find_old) if is_record_class(cls) else value
-    items = value.pairs() if cls is Map else value.items() if cls is dict else value
+    items = value
+    if cls is Map:
+        items = value.pairs()
+    elif cls is dict:
+        items = value.items()
     result = cls(convert(item, find_old) for item in items)
     if len(result) != len(value):
         raise ValueError("values that differ only in a new field would be merged")
@@ -137,7 +141,8 @@ def find_narrowed_parts(
                 path for key, bound in _bounds(kept, ()) if len(key) == 1 and bound < limits.get(key, -inf)
             )
             for inner, other in zip_longest(direct_parts(option), direct_parts(kept)):
-                yield from () if inner is None else find_narrowed_parts(inner, other, path)
+                if inner is not None:
+                    yield from find_narrowed_parts(inner, other, path)
 
 
 def _name_option(option: FiniteType) -> str:

@@ -127,7 +127,7 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
 
 
 def _compare_pair(pair: VersionPair) -> Difference:
-    """Run the comparison and return its result."""
+    """Run the phases of the comparison, the most important first, and return the result."""
     same = pair.matcher.has_same_steps() and all(matcher.has_same_steps() for matcher in pair.larger)
     # Decide this before any search, which may fill caches in the spec's globals.
     pair.has_same_source = same and pair.matcher.has_same_source
@@ -135,9 +135,8 @@ def _compare_pair(pair: VersionPair) -> Difference:
     new = _search_new(pair)
     properties, old = compare_properties(pair, new)
     skipped = {WarningCode.GOAL_NOT_CHECKED} if pair.is_unchanged() else set()  # it has the same goals
-    weakened, parameters = (
-        ({}, {}) if same else (list_weakened(pair, properties), find_narrowed_parameters(pair))
-    )
+    weakened = {} if same else list_weakened(pair, properties)
+    parameters = {} if same else find_narrowed_parameters(pair)
     diff = Difference(
         old=_title(pair.old, pair.new),
         new=_title(pair.new, pair.old),
@@ -168,6 +167,38 @@ def _compare_pair(pair: VersionPair) -> Difference:
         new_is_revision=pair.new.modules is not None and pair.new.modules.snapshot is not None,
         old_constants=tuple(constants_of(pair.original.model).items()),
     )
+    diff, new = _with_old_definitions(pair, diff, new)
+    limits = FaultLimits(*pair.faults, {warning.code for warning in new.warnings})
+    systems = LargerSystems(limits, _list_holding(diff, new), new, pair.searching)
+    if not (diff.lost or pair.has_same_source):
+        diff = _with_larger_systems(pair, diff, systems, new)
+    if diff.lost:
+        pair.regressions.append(diff)
+    if pair.searching.is_over() and not pair.is_unchanged():
+        diff = attrs.evolve(diff, cut_short=True)
+    diff = _with_confirmed_gains(pair, diff, limits, new)
+    diff = _with_details(pair, diff)
+    diff = _with_optional_phases(pair, diff)
+    if diff.exit_code == 0 and not same:
+        diff = with_lost_work(pair, diff, old, new)
+    if diff.exit_code != 1 and not same:
+        with pair.searching.phase("running the changed lines"):
+            diff = with_coverage(pair, diff, systems, limits)
+    weakened_places = [(name, at) for name, at in (weakened | parameters).items() if at]
+    return attrs.evolve(
+        diff,
+        places=(*_list_places(pair), *diff.places, *weakened_places),
+        cut_short=diff.cut_short or pair.searching.is_starved,
+        not_native=pair.searching.not_native,
+        seconds=time.monotonic() - pair.searching.began,
+    )
+
+
+def _with_old_definitions(pair: VersionPair, diff: Difference, new: Result) -> tuple[Difference, Result]:
+    """Check the new steps against the old history, and against the old properties with larger bounds.
+
+    Also return the result of the new version, which is rechecked if a property fails in both versions.
+    """
     with pair.searching.phase("old history"):
         diff = with_old_history(pair, diff)
     if diff.still_failing and not diff.lost and not pair.is_unchanged():
@@ -179,27 +210,25 @@ def _compare_pair(pair: VersionPair) -> Difference:
         if not diff.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
             with pair.searching.phase("old definitions with larger bounds"):
                 diff = with_old_definitions_at(pair, larger, diff, new)
-    diff = attrs.evolve(diff, first=new, attempts=new.larger_bounds)
-    limits = FaultLimits(*pair.faults, {warning.code for warning in new.warnings})
-    systems = LargerSystems(limits, _list_holding(diff, new), new, pair.searching)
-    if not (diff.lost or pair.has_same_source):
-        diff = _with_larger_systems(pair, diff, systems, new)
-    if diff.lost:
-        pair.regressions.append(diff)
-    diff = attrs.evolve(
-        diff, cut_short=diff.cut_short or (pair.searching.is_over() and not pair.is_unchanged())
-    )
-    diff = _with_confirmed_gains(pair, diff, limits, new)
-    if not same:  # after the properties, so that a timeout leaves the more important answer
+    return attrs.evolve(diff, first=new, attempts=new.larger_bounds), new
+
+
+def _with_details(pair: VersionPair, diff: Difference) -> Difference:
+    """Add the steps that only one version takes, and the failures that the old version's own bounds hid."""
+    if not diff.same_steps:
+        compare_steps = partial(with_steps, pair)
         with pair.searching.phase("comparing steps"):
             # A wider guess cannot undo a regression, so then it need not restart the whole comparison.
-            diff = (
-                restart_if_outgrown(partial(with_steps, pair)) if diff.lost else partial(with_steps, pair)
-            )(diff)
+            diff = restart_if_outgrown(compare_steps)(diff) if diff.lost else compare_steps(diff)
     if diff.still_failing and (pair.original.model != pair.old_model or pair.has_new_claims):
         with pair.searching.phase("old version with its own bounds"):
             diff = attrs.evolve(diff, exposed=list_exposed(pair, diff))
-    pair.searching.detail_until = None  # the user has asked for what follows
+    return diff
+
+
+def _with_optional_phases(pair: VersionPair, diff: Difference) -> Difference:
+    """Run `--rolling` and `--assumptions`. The user has asked for them, so the time limit for details is lifted."""
+    pair.searching.detail_until = None
     try:
         if pair.request.rolling:
             with pair.searching.phase("rolling upgrade"):
@@ -211,22 +240,7 @@ def _compare_pair(pair: VersionPair) -> Difference:
         if not pair.searching.failures:  # otherwise it may follow from a violation
             raise
         diff = attrs.evolve(diff, needs_decided=not pair.request.assumptions)
-    if diff.exit_code == 0 and not same:
-        diff = with_lost_work(pair, diff, old, new)
-    if diff.exit_code != 1 and not same:
-        with pair.searching.phase("running the changed lines"):
-            diff = with_coverage(pair, diff, systems, limits)
-    return attrs.evolve(
-        diff,
-        places=(
-            *_list_places(pair),
-            *diff.places,
-            *((x, at) for x, at in (weakened | parameters).items() if at),
-        ),
-        cut_short=diff.cut_short or pair.searching.is_starved,
-        not_native=pair.searching.not_native,
-        seconds=time.monotonic() - pair.searching.began,
-    )
+    return diff
 
 
 def _search_new(pair: VersionPair) -> Result:
@@ -262,15 +276,16 @@ def _with_larger_systems(
         diff = attrs.evolve(
             diff, warnings=tuple(x for x in diff.warnings if x.code is not NoteCode.BEYOND_CLAIMS)
         )
-    for larger in () if lost else systems.attempts:
-        is_tried = larger.outcome in ("holds", "not finished", "sampled") and not larger.both
-        if (
-            is_tried
-            and not diff.lost
-            and dict(larger.constants).keys() <= constants_of(pair.new_model).keys()
-        ):
-            with pair.searching.phase("old definitions in larger systems"):
-                diff = with_old_definitions_at(pair, larger, diff, new)
+    if not lost:
+        for larger in systems.attempts:
+            is_tried = larger.outcome in ("holds", "not finished", "sampled") and not larger.both
+            if (
+                is_tried
+                and not diff.lost
+                and dict(larger.constants).keys() <= constants_of(pair.new_model).keys()
+            ):
+                with pair.searching.phase("old definitions in larger systems"):
+                    diff = with_old_definitions_at(pair, larger, diff, new)
     if (
         not (lost or diff.lost or diff.same_steps or pair.searching.is_over())
         and pair.request.properties is None
@@ -340,7 +355,8 @@ def _list_places(pair: VersionPair) -> Iterator[tuple[str, Location]]:
         for name in (*vars(cls), *own_annotations(cls)):
             function = unwrap(vars(cls).get(name))
             at = source.at_function(function) if function else source.at_field(cls, name)
-            yield from [(name, at)] if at and not name.startswith("__") else ()
+            if at and not name.startswith("__"):
+                yield name, at
     if at := source.at_class(pair.new.cls):
         yield "", at
 

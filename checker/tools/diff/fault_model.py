@@ -249,9 +249,10 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
     for limit, value in old.limits.items():
         if new.limits.get(limit, value) < value:
             yield format_limit(limit)
-    for path, value in old.code.initial_values.items() if is_plain(old.code.declaration) else ():
-        if path[-1] == "max_drift" and new.code.initial_values.get(path, value) < value:
-            yield format_limit(path)
+    if is_plain(old.code.declaration):
+        for path, value in old.code.initial_values.items():
+            if path[-1] == "max_drift" and new.code.initial_values.get(path, value) < value:
+                yield format_limit(path)
 
     before, after = (
         {name for name, role in process_roles(model.code.declaration).items() if role.restart}
@@ -259,9 +260,10 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
     )
     budgets = list_budgets(old.code.declaration)
     can_crash = old.constants.get("crashes") or any(b.limit and isinstance(b.mark, Crashes) for b in budgets)
-    for name in sorted(before - after) if can_crash else ():
-        if name in new.roles or len(after) < len(before):
-            yield f"restart of {name}"
+    if can_crash:
+        for name in sorted(before - after):
+            if name in new.roles or len(after) < len(before):
+                yield f"restart of {name}"
 
     new = FaultModel(new.code.with_names_of(old.code))
     successors = {origin.name: name for name, origin in renaming.origins.items()}
@@ -277,10 +279,11 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
     for name, inputs in old.list_injections():
         if not any(same.values(inputs, other) for other in injections):
             yield name
-    for name in _CLUSTER_HOOKS if isinstance(new.code.model, Cluster) else ():
-        old_hook, new_hook = (getattr(type(model.code.model), name, None) for model in (old, new))
-        if new_hook is not getattr(Cluster, name) and not same.values(old_hook, new_hook):
-            yield name
+    if isinstance(new.code.model, Cluster):
+        for name in _CLUSTER_HOOKS:
+            old_hook, new_hook = (getattr(type(model.code.model), name, None) for model in (old, new))
+            if new_hook is not getattr(Cluster, name) and not same.values(old_hook, new_hook):
+                yield name
 
 
 def has_new_condition(old: FaultModel, new: FaultModel, origin: str, name: str, same: SameCode) -> bool:

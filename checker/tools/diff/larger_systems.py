@@ -248,7 +248,9 @@ class LargerSystems:
             attempt = self._blame(old, result, names, attempt)
             if attempt.outcome == "violated":
                 return attempt
-        outcome: AttemptStatus = "skipped" if not names else "not finished" if result.stopped else "holds"
+        outcome: AttemptStatus = "skipped"
+        if names:
+            outcome = "not finished" if result.stopped else "holds"
         return evolve(attempt, outcome=outcome, states=result.states.distinct if result.states else None)
 
     def _sample(self, old: Model[Any], new: Model[Any], names: list[str], attempt: WithLarger) -> WithLarger:
@@ -283,8 +285,10 @@ class LargerSystems:
             else:
                 self.lost.append(ComparedProperty(prop.name, outcome, before, prop))
                 self.constants = tuple((dict(result.constants) | dict(attempt.constants)).items())
-        # The failure of a process comes with the check for deadlocks, and cannot be left out on its own.
-        dropped = {*shared, *([] if {*shared} <= {*names} else [DEADLOCK] if DEADLOCK in names else names)}
+        dropped = set(shared)
+        if not dropped.issubset(names):
+            # The failure of a process comes with the check for deadlocks, and cannot be left out on its own.
+            dropped.update([DEADLOCK] if DEADLOCK in names else names)
         names[:] = [name for name in names if name not in dropped]
         return evolve(
             attempt,

@@ -43,9 +43,10 @@ def find_lost_actions(
         if not (action.taken or action.optional)
         if action.name in renaming.origins and renaming.origins[action.name].name in taken
     }
-    for action in () if renaming.added else renaming.removed:
-        if action.name in taken and not taken[action.name].title:
-            lost[action.name] = action.name
+    if not renaming.added:
+        for action in renaming.removed:
+            if action.name in taken and not taken[action.name].title:
+                lost[action.name] = action.name
     # An await that is plainly unreachable gets no action at all.
     if lowering := lowering_of(declaration.model):
         active = {

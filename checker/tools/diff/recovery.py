@@ -104,10 +104,12 @@ def _list_candidates(declaration: Declaration) -> Iterator[tuple[str, Goal]]:
             if model.crashes:  # a crash may destroy a request, and then even the old version does nothing
                 yield f"recovers_from_loss_to_{name}{suffix}", reach(condition, group, excuses_crashes=True)
     read = {name for prop in declaration.properties for name in Footprint(declaration, prop.name).attributes}
-    for cls in members(types[S]):
-        for name in sorted(read.intersection(record_fields(cls) or ())) if cls is types[S] else ():
+    if types[S] in members(types[S]):  # and not a union, whose members have different fields
+        for name in sorted(read.intersection(record_fields(types[S]) or ())):
             yield f"recovers_agreement_on_{name}", _converge(name)
-    for suffix, group in groups.items() if has_requests else ():
+    if not has_requests:
+        return
+    for suffix, group in groups.items():
         for name, condition in conditions.items():  # last, because a new request may repair what was lost
             goal = reach(condition, group, excuses_crashes=False)
             yield f"recovers_to_{name}_on_request{suffix}", evolve(goal, requests=(object,))

@@ -150,8 +150,8 @@ class PropertyMatcher:
             }
 
         needed, given = list_inputs(old, before), list_inputs(new, after)
-        for target in [*references.values()][:1]:
-            given = list_inputs(new, target) | given
+        if references:
+            given = list_inputs(new, next(iter(references.values()))) | given
         is_plain_syntax = all(
             lookup(each.function, name) in (MISSING, getattr(lang, name, None) or getattr(builtins, name))
             and name not in each.function.__code__.co_varnames

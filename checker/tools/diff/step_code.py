@@ -22,7 +22,7 @@ from attrs import frozen
 from checker.engine.declare import redeclare
 from checker.engine.reference.projection import shared_fields
 from checker.engine.reference.system import ReferenceSystem
-from checker.frontend.bytecode import names_in, nested_code
+from checker.frontend.bytecode import names_in
 from checker.frontend.classes import declared_attributes, unwrap, user_classes
 from checker.frontend.declared import Declaration
 from checker.frontend.definitions import body_nodes
@@ -163,8 +163,9 @@ class StepCode:
         }
         writes: dict[str, list[tuple[Routine, ast.expr]]] = defaultdict(list)
         for routine in self.routines:
-            builds = routine.node.name.endswith("post_init__")
-            for node, parent in () if builds or routine.name in initial else routine.parents.items():
+            if routine.node.name.endswith("post_init__") or routine.name in initial:
+                continue
+            for node, parent in routine.parents.items():
                 match node, parent:
                     case ast.Attribute(attr=name, ctx=ast.Store()), _:
                         writes[name].append((routine, assigned_value(routine, node)))
@@ -217,45 +218,46 @@ class StepCode:
     @cached_property
     def numbers(self) -> Counter[int]:
         """The integers that the steps use, and the lengths of their tables. Any may count retries or ticks."""
-        values = [*self.initial_values.values()]
         sizes = {name for _, name, _ in marks_of_constants(type(self.model), SizeOf)}
-        # A number that was already in use counts again as the limit of a loop.
-        for routine, node in self.nodes:
-            for part in (
-                ast.walk(node.iter if isinstance(node, ast.For) else node)
-                if isinstance(node, ast.For | ast.Compare)
-                else ()
-            ):
-                if isinstance(part, ast.Attribute) and part.attr not in sizes:
-                    values += [value for value in self.settings.get(part.attr, ()) if type(value) is int]
-                elif isinstance(part, ast.Name) and type(value := lookup(routine.function, part.id)) is int:
-                    values.append(value)
+        settings = {name: values for name, values in self.settings.items() if name not in sizes}
+        values = [*self.initial_values.values()]
+        for routine, node in self.nodes:  # a number that was already in use counts again as a limit
+            values += _list_limits(routine, node, settings)
         for routine in dict.fromkeys(routine for routine, _ in self.nodes):
-            function = routine.function
-            values += [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
-            values += routine.outer_values().values()
-            values += [
-                value
-                for name in names_in(function.__code__)
-                if name not in sizes
-                for value in self.settings.get(name, ())
-            ]
-            classes = filter(inspect.isclass, (lookup(function, path[0]) for path in free_paths(function)))
-            values += [
-                value
-                for cls in classes
-                for base in user_classes(cls)
-                for _, value in declared_attributes(base)
-            ]
-            values += [  # in bytecode, `5 * 60` is 300
-                instruction.argval
-                for code in nested_code(function.__code__)
-                for instruction in dis.get_instructions(code)
-                if instruction.opname in ("LOAD_CONST", "LOAD_SMALL_INT", "RETURN_CONST")
-            ]
+            values += _list_used_values(routine, settings)
         values += [len(value) for value in values if _is_table(value)]
         leaves = (leaf for value in values for _, leaf in _leaves(value, ()))
         return Counter(ceil(abs(leaf)) for leaf in leaves if type(leaf) in (int, float) and isfinite(leaf))
+
+
+def _list_limits(routine: Routine, node: ast.AST, settings: Mapping[str, list[Any]]) -> list[int]:
+    """Return the named integers in a comparison, or in the iterable of a loop."""
+    if not isinstance(node, ast.For | ast.Compare):
+        return []
+    values = []
+    for part in ast.walk(node.iter if isinstance(node, ast.For) else node):
+        if isinstance(part, ast.Attribute):
+            values += settings.get(part.attr, ())
+        elif isinstance(part, ast.Name):
+            values.append(lookup(routine.function, part.id))
+    return [value for value in values if type(value) is int]
+
+
+def _list_used_values(routine: Routine, settings: Mapping[str, list[Any]]) -> Iterator[Any]:
+    """Yield a function's defaults and literals, and the outer values, settings and class attributes that it may read."""
+    function = routine.function
+    yield from function.__defaults__ or ()
+    yield from (function.__kwdefaults__ or {}).values()
+    yield from routine.outer_values().values()
+    for name in names_in(function.__code__):
+        yield from settings.get(name, ())
+    for name, *_ in free_paths(function):
+        if inspect.isclass(cls := lookup(function, name)):
+            yield from (value for base in user_classes(cls) for _, value in declared_attributes(base))
+    for code in source.nested_code(function.__code__):
+        for instruction in dis.get_instructions(code):  # in bytecode, `5 * 60` is 300
+            if instruction.opname in ("LOAD_CONST", "LOAD_SMALL_INT", "RETURN_CONST"):
+                yield instruction.argval
 
 
 def _is_table(value: Any) -> bool:
@@ -272,7 +274,9 @@ def _leaves(value: Any, path: Path, depth: int = 6) -> Iterator[tuple[Path, Any]
     elif user_classes(type(value)):
         names = field_names(type(value)) if is_record_class(type(value)) else getattr(value, "__dict__", ())
         parts = ((name, getattr(value, name, None)) for name in names)
-    for name, part in parts if depth else ():
+    if depth == 0:
+        return
+    for name, part in parts:
         yield from _leaves(part, (*path, name), depth - 1)
 
 
@@ -295,7 +299,9 @@ def last_name(node: ast.AST) -> str:
     """Return `c` for `c`, `a.b.c` and `a.c[k]`; an empty string for any other expression."""
     if isinstance(node, ast.Subscript):
         return last_name(node.value)
-    return node.attr if isinstance(node, ast.Attribute) else node.id if isinstance(node, ast.Name) else ""
+    if isinstance(node, ast.Attribute):
+        return node.attr
+    return node.id if isinstance(node, ast.Name) else ""
 
 
 def has_word(name: str, words: str) -> bool:

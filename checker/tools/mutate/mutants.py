@@ -126,8 +126,10 @@ def mutants_of(
                 mutants += _not_persisted(cls)
     nodes = [_groups_of(part.code) for part in parts_of(cls)]
     for method in node_methods(cls):
-        mutants += _in_method(method, imperative=True) if methods is None or method in methods else ()
-    mutants += _not_persisted(cls) if nodes and methods is None else ()
+        if methods is None or method in methods:
+            mutants += _in_method(method, imperative=True)
+    if nodes and methods is None:
+        mutants += _not_persisted(cls)
     wanted = [mutant for mutant in dict.fromkeys(mutants) if mutant.operator in (operators or OPERATORS)]
     rewritable = {
         method: all(_is_rewritable(group, method) for group in (groups, *nodes) if method in group.every)
@@ -198,7 +200,9 @@ def applied(cls: type[Any], mutant: Mutant) -> AbstractContextManager[type[Any]]
 def _in_method(method: Method, *, imperative: bool) -> Iterator[Mutant]:
     node = method.node
     file = method.function.__code__.co_filename
-    for change in changes_in(node, imperative=imperative) if node is not None else ():
+    if node is None:
+        return
+    for change in changes_in(node, imperative=imperative):
         yield mutant_of(method, change, source.at_node(file, change.node))
 
 

@@ -176,6 +176,7 @@ def mutate(
     for step, number in run_each(_describe_survivor, list_survivors(), original):
         tried[number] = evolve(tried[number], note="; ".join(filter(None, (tried[number].note, step))))
     finished = len(tried) == len(numbers) and not should_stop()
+    stop_reason = "the time limit was reached" if request.budget.is_over else "interrupted"
     is_full_run = finished and request.since is None and request.operators is None and not request.properties
     return Mutation(
         spec=request.spec,
@@ -184,9 +185,7 @@ def mutate(
         tried=tuple(tried.values()),
         total=len(numbers),
         stale=tuple(find_stale([*tried.values()], accepted)) if is_full_run else (),
-        stopped=None
-        if finished
-        else ("the time limit was reached" if request.budget.is_over else "interrupted"),
+        stopped=None if finished else stop_reason,
         seconds=time.monotonic() - start,
         elsewhere=elsewhere,
         unmutated=unmutated,
