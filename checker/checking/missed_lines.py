@@ -17,12 +17,12 @@ from checker.checking.task import Explored, Task
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
-from checker.frontend.bytecode import nested_code
 from checker.frontend.declared import Action, Declaration
 from checker.frontend.lowering.lowered import Lowering
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.introspection import own_annotations, set_annotations
+from checker.lang.source import nested_code
 from checker.lang.wrappers import as_written
 
 MAX_STATES, MAX_STATES_FOR_PROOF = 5_000_000, 50_000

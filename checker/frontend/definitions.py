@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from functools import lru_cache
 from types import CodeType, FunctionType
 
-from checker.frontend.bytecode import nested_code
 from checker.lang import source
+from checker.lang.source import nested_code
 
 
 def definition(function: FunctionType) -> source.Definition | ast.Lambda | None:

@@ -20,7 +20,7 @@ from itertools import pairwise
 from types import FunctionType
 from typing import Any
 
-from checker.frontend.bytecode import names_in, nested_code
+from checker.frontend.bytecode import names_in
 from checker.frontend.declared import Declaration
 from checker.frontend.definitions import matches_file
 from checker.frontend.owners import is_user_function
@@ -30,6 +30,7 @@ from checker.lang import source
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.plain import options_of, python_class
 from checker.lang.protocol import HANDLERS
+from checker.lang.source import nested_code
 from checker.lang.system_cluster import (
     LOSE_DISK,
     TICK,

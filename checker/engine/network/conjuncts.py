@@ -18,8 +18,9 @@ from typing import Any
 from checker.engine.network.conditions import parse_exactly
 from checker.engine.network.tracking import get_slot, is_proxy
 from checker.engine.tables.system import encode_fork
-from checker.frontend.bytecode import names_in, nested_code
+from checker.frontend.bytecode import names_in
 from checker.lang.records import is_frozen
+from checker.lang.source import nested_code
 from checker.lang.values import Bag, Map, Sort
 
 _FORKS = "__quorate_forks__"

@@ -20,9 +20,10 @@ from types import CodeType, FunctionType
 from typing import Literal
 
 from checker.engine.symmetry.known_values import KnownValues
-from checker.frontend.bytecode import names_in, nested_code
+from checker.frontend.bytecode import names_in
 from checker.frontend.inference.fields import FieldTypes, Types
 from checker.lang import source
+from checker.lang.source import nested_code
 from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     BagType,

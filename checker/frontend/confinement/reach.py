@@ -13,7 +13,7 @@ import threading
 import types
 from typing import Any
 
-from checker.frontend.bytecode import nested_code, scan
+from checker.frontend.bytecode import scan
 from checker.frontend.confinement import known
 from checker.frontend.confinement.barrier import MAILBOXES
 from checker.frontend.confinement.cells import Cell
@@ -23,6 +23,7 @@ from checker.frontend.references import resolve
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.model import Model
+from checker.lang.source import nested_code
 
 _STORES = frozenset(
     dis.opmap[f"{verb}_{noun}"] for verb in ("STORE", "DELETE") for noun in ("ATTR", "GLOBAL")

@@ -13,10 +13,10 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Function, Predicate, Program, Transition
 from checker.compiler.ir.traversal import iter_subexpressions, operands
-from checker.frontend.bytecode import nested_code
 from checker.frontend.walker import Origin, Walker
 from checker.lang import cluster, system_cluster
 from checker.lang.errors import Location
+from checker.lang.source import nested_code
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType, SeqType, SetType
 from checker.lang.world import PROOF_FIELDS, World

@@ -27,7 +27,6 @@ from checker.engine.declare import declare, declare_tabulated
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.reference.watchdog import Watchdog
 from checker.engine.search.system import OutOfBudget, State
-from checker.frontend.bytecode import nested_code
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.marks import roles_in
 from checker.frontend.reader import has_processes
@@ -36,6 +35,7 @@ from checker.lang.errors import Location, QuorateError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.introspection import signature
 from checker.lang.model import Model
+from checker.lang.source import nested_code
 from checker.tools.diff.assertions import is_failure
 from checker.tools.diff.reached_code import is_own
 from checker.tools.diff.searching import Searching

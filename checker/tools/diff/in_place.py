@@ -14,7 +14,6 @@ from contextlib import contextmanager
 from types import CodeType, FunctionType
 from typing import Any, get_args, get_origin
 
-from checker.frontend.bytecode import nested_code
 from checker.frontend.classes import methods_in, user_classes
 from checker.frontend.lowering.assembly import lower
 from checker.frontend.lowering.lowered import Lowering, lowering_of
@@ -27,6 +26,7 @@ from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import all_type_arguments, field_hints
 from checker.lang.introspection import is_plain_class, is_record_class
+from checker.lang.source import nested_code
 from checker.library.discovery import SPECS
 from checker.tools.diff.reached_code import ReachedCode
 from checker.tools.mutate.operators import Position
