@@ -115,17 +115,12 @@ def with_lost_work(pair: VersionPair, diff: Difference, old: Result, new: Result
         restricted=tuple(dict.fromkeys(guarded)),
         warnings=(*diff.warnings, *warnings),
     )
-    restricted = diff.only_old.trace.steps[-1].action if diff.only_old and not diff.only_new else None
-    if restricted not in changed:
-        restricted = None
+    if not idle:
+        return diff
     properties = (
-        with_confirmation(
-            prop,
-            prop.confirmation
-            and attrs.evolve(
-                prop.confirmation, obstacle=Obstacle.IDLE if idle else None, restricted=restricted
-            ),
-        )
+        with_confirmation(prop, attrs.evolve(prop.confirmation, obstacle=Obstacle.IDLE))
+        if prop.confirmation
+        else prop
         for prop in diff.properties
     )
     return attrs.evolve(diff, properties=tuple(properties))
