@@ -234,7 +234,7 @@ def _list_limits(routine: Routine, node: ast.AST, settings: Mapping[str, list[An
     """Return the named integers in a comparison, or in the iterable of a loop."""
     if not isinstance(node, ast.For | ast.Compare):
         return []
-    values = []
+    values: list[Any] = []
     for part in ast.walk(node.iter if isinstance(node, ast.For) else node):
         if isinstance(part, ast.Attribute):
             values += settings.get(part.attr, ())

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.tools.diff.text_versions import compare, edited
+from tests.tools.diff.text_versions import apply_edits, compare
 
 SPEC = """
 class State(Shared):
@@ -32,7 +32,7 @@ class Spec(Model[State]):
 
 @pytest.mark.parametrize(("handled", "must_run"), [("LookupError", True), ("ValueError", False)])
 def test_a_handler_for_a_base_class_catches_it(tmp_path: Path, handled: str, must_run: bool) -> None:
-    old = edited(SPEC, ("HANDLED", handled))
-    new = edited(old, ('KeyError("high")', 'IndexError("high")'))
+    old = apply_edits(SPEC, ("HANDLED", handled))
+    new = apply_edits(old, ('KeyError("high")', 'IndexError("high")'))
     difference = compare(tmp_path, old, new, "Spec")
     assert any("raise" in line.text for line in difference.unrun) == must_run
