@@ -10,7 +10,9 @@ from typing import Any
 from checker.engine.reference.clocks import BUCKET, QUEUE, TABLE, find_services, service_types
 from checker.engine.reference.system import ReferenceSystem
 from checker.frontend.declared import Declaration
+from checker.frontend.display.process_view import format_place
 from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.stray_statements import find_stray_statements
 from checker.lang import source
 from checker.lang.errors import Location, counted
 from checker.lang.types import MapType
@@ -49,8 +51,15 @@ def warn_of_service_limits(declaration: Declaration) -> Iterator[Diagnostic]:
                 f"no conditional write to `{path}` gets a 409. S3 raises ConditionalRequestConflict if another request "
                 "for the key overlaps it; check with ObjectStore(conflicts=1)."
             )
-            if not bucket.conflicts:
+            if bucket.conflicts <= 0:
                 yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
+    if not called.isdisjoint({"Table.tx_begin", "LockingTable.tx_begin"}):
+        for at in dict.fromkeys(at for code in codes for at in find_stray_statements(code)):
+            text = (
+                f"{format_place(at)}: this statement is outside the `async with` block of its transaction, so nothing "
+                "commits it. Put it inside `async with table.transaction() as tx`."
+            )
+            yield Diagnostic(WarningCode.SUSPICIOUS_CODE, text, at)
     waits = called & {"LockingTable.delete", "LockingTable.compare_and_set"}
     if waits and called >= {"LockingTransaction.delete", "LockingTransaction.put"}:
         text = (

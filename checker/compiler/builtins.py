@@ -505,6 +505,7 @@ BUILTINS: dict[Any, Handler] = {
     isinstance: _isinstance,
     cast: _cast,
     assert_never: _unreachable,
+    processes.reject_call: _unreachable,
     attrs.evolve: compile_evolve,
     records.evolve: compile_evolve,
     records.extend: compile_extend,

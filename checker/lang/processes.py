@@ -14,7 +14,7 @@ import random
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from contextvars import ContextVar
 from enum import Enum
-from typing import Any, ClassVar, Protocol, TypeVar, cast
+from typing import Any, ClassVar, NoReturn, Protocol, TypeVar, cast
 
 from checker.lang.plain import python_class, record_fields
 from checker.lang.shared import Shared
@@ -218,6 +218,14 @@ def any_order(items: Iterable[T]) -> Iterator[T]:
         item = choose(remaining)
         remaining -= {item}
         yield item
+
+
+def reject_call(text: str) -> NoReturn:
+    """In a ready-made service: raise a TypeError for a wrong argument, which would otherwise go unnoticed.
+
+    In a check, it is a mistake in the spec. After a `raise` statement, a retry loop could swallow it.
+    """
+    raise TypeError(text)
 
 
 limit_sink: ContextVar[Callable[[str], None] | None] = ContextVar("limit_sink", default=None)

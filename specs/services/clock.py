@@ -4,6 +4,8 @@ from typing import Any
 
 from quorate import Shared, step, until
 
+from checker.lang.processes import reject_call
+
 
 class Clock(Shared):
     """The true time in ticks, and each node's clock, which is off by at most `max_drift` ticks.
@@ -47,6 +49,8 @@ class Clock(Shared):
 
     def drift(self, node: Any, forward: bool) -> None:
         """For an action: move a node's clock forward or back by one tick."""
+        if not isinstance(forward, bool) and forward not in (0, 1):
+            reject_call("`drift` takes a node, and then True for forward or False for back")
         offset = self.offsets.get(node, 0) + (1 if forward else -1)
         if offset == 0:
             del self.offsets[node]

@@ -4,6 +4,8 @@ from typing import Any
 
 from quorate import Service, choose
 
+from checker.lang.processes import reject_call
+
 
 class ResponseError(Exception):
     """The store rejected a command, as Redis or its client would. The command had no effect."""
@@ -52,8 +54,13 @@ class KeyValueStore(Service):
         """Write a key and return True, or return None if it exists (with `nx`) or is missing (with `xx`).
 
         The key expires after `ex` seconds, or after `px` milliseconds, or else never. Raises ResponseError if
-        the value is None, the time is not positive, or two options exclude each other.
+        the value is None, the time is not positive, or two options exclude each other, and TypeError if the time
+        is not a whole number.
         """
+        if not _is_duration(ex) or not _is_duration(px):
+            reject_call(
+                "`ex` and `px` are whole numbers: write px=500 for half a second, and pass `nx` by name"
+            )
         if value is None:
             raise ResponseError("None is not a value: delete the key, or store a placeholder")
         if (nx and xx) or (ex is not None and px is not None):
@@ -87,6 +94,8 @@ class KeyValueStore(Service):
 
     async def expire(self, name: Any, time: int) -> bool:
         """Let a key expire after `time` seconds, or at once if that is not positive. Return False if it is missing."""
+        if not _is_duration(time):
+            reject_call("`expire` takes a key, and then a whole number of seconds")
         if name not in self.data:
             return False
         self._write(name, self.data[name], time)
@@ -95,11 +104,19 @@ class KeyValueStore(Service):
         return True
 
     async def compare_and_set(self, name: Any, expected: Any, value: Any, ex: int | None = None) -> bool:
-        """Like `set`, but only if the key has the value `expected`. Return True if it was written."""
+        """Like `set`, but only if the key has the value `expected`. Return True if it was written.
+
+        None stands for a missing key, so writing it removes the key.
+        """
+        if not _is_duration(ex):
+            reject_call("`ex` is a whole number of seconds")
         if self.data.get(name) != expected:
             return False
         if ex is not None and ex <= 0:
             raise ResponseError("invalid expire time: pass a positive number, or None")
+        if value is None:
+            self.evict(name)
+            return True
         self._write(name, value, ex)
         if ex:
             self._choose_phase(name, 0)
@@ -114,6 +131,8 @@ class KeyValueStore(Service):
 
     def tick(self, together: bool = False) -> None:
         """For an action: let up to one second pass, or with `together` exactly one for every key."""
+        if not isinstance(together, bool) and together not in (0, 1):
+            reject_call("`tick` takes no number of seconds: call it once for each")
         last = max(self.phases.values(), default=0)
         left = {
             name: ttl - 1 if together or name not in self.phases else ttl for name, ttl in self.ttls.items()
@@ -167,6 +186,13 @@ class KeyValueStore(Service):
             for name, position in positions.items()
             if any(other < position for other in positions.values())
         }
+
+
+def _is_duration(value: Any) -> bool:
+    """True for None and for a whole number. A countdown from 0.5 would skip 0, so its key would never expire."""
+    if isinstance(value, float):
+        return value.is_integer()
+    return value is None or (isinstance(value, int) and not isinstance(value, bool))
 
 
 def _is_integer(value: Any) -> bool:

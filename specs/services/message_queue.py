@@ -4,6 +4,8 @@ from typing import Any, NamedTuple
 
 from quorate import Service, choose, until
 
+from checker.lang.processes import reject_call
+
 
 class Delivery(NamedTuple):
     """A received message. A redelivery has the same id; a body that is sent again gets a new one."""
@@ -39,7 +41,7 @@ class MessageQueue(Service):
     async def ack(self, message_id: int) -> None:
         """Acknowledge a message, which removes it unless the acknowledgement is lost."""
         if not isinstance(message_id, int):
-            raise TypeError("`ack` takes the id of a delivery: write `ack(delivery.id)`")
+            reject_call("`ack` takes the id of a delivery: write `ack(delivery.id)`")
         if message_id not in self.messages:
             return
         if self.lost_acks > 0 and choose((False, True)):

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from quorate import Service, choose
 
-from checker.lang.processes import snapshot
+from checker.lang.processes import reject_call, snapshot
 
 
 class NoSuchKey(Exception):
@@ -80,9 +80,18 @@ class ObjectStore(Service):
 
     async def list_keys(self, prefix: Any = "") -> set[Any]:
         """Return the keys that begin with a string or a tuple. Pass them to `sorted` for the order of S3."""
-        return {key for key in self.objects if _has_prefix(key, prefix)}
+        if not isinstance(prefix, str | bytes | tuple):
+            reject_call("`list_keys` takes one prefix, which is a string or a tuple")
+        keys = {key for key in self.objects if _has_prefix(key, prefix)}
+        if not keys and any(_is_first_item(key, prefix) for key in self.objects):
+            reject_call("the prefix of a tuple is a tuple: write `list_keys((name,))`")
+        return keys
 
     def _check(self, key: Any, if_match: ETag | str | None, must_be_new: bool) -> None:
+        if isinstance(key, StoredObject | ETag):
+            reject_call("the first argument is the key of an object, and not the object or its ETag")
+        if if_match is not None and not isinstance(if_match, ETag) and if_match != "*":
+            reject_call("`if_match` takes an ETag: write `if_match=stored.etag`")
         if (
             (if_match is not None or must_be_new)
             and self.conflicts > 0
@@ -97,6 +106,10 @@ class ObjectStore(Service):
                 raise NoSuchKey
             if if_match != "*" and if_match != ETag(snapshot(self.objects[key])):
                 raise PreconditionFailed
+
+
+def _is_first_item(key: Any, prefix: Any) -> bool:
+    return isinstance(prefix, str) and isinstance(key, tuple) and len(key) > 0 and bool(key[0] == prefix)
 
 
 def _has_prefix(key: Any, prefix: Any) -> bool:

@@ -25,7 +25,7 @@ from checker.engine.asyncio.snapshots import (
 from checker.engine.asyncio.step import Blocked, ProcessStep, Script, list_scripts
 from checker.frontend.confinement import sandbox
 from checker.frontend.display.show import call, show
-from checker.frontend.owners import is_spec_file
+from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.introspection import signature
@@ -228,6 +228,7 @@ class Call:
         except (SpecError, Unstorable):
             raise
         except Exception as error:
+            self._reject_wrong_argument(error)
             if not _waits_on_loop(error):
                 return Reply(True, freeze(error))
         raise SpecError(
@@ -237,6 +238,13 @@ class Call:
             instead="Split it into two methods, which a process calls in turn.",
             at=source.at_function(self.request.method),
         )
+
+    def _reject_wrong_argument(self, error: Exception) -> None:
+        """End the check if a ready-made service cannot use an argument. As a reply, a handler could swallow that."""
+        at = source.at_function(self.request.method)
+        if isinstance(error, TypeError | AttributeError) and at and owner_of(at.file) is Owner.LIBRARY:
+            what = f"`{self.lane}.{self.method}` has a wrong argument: {error}"
+            raise SpecError("process/arguments", what, at=self.effect.caller) from error
 
 
 def _waits_on_loop(error: Exception) -> bool:
