@@ -228,10 +228,13 @@ def reject_call(text: str) -> NoReturn:
     raise TypeError(text)
 
 
-limit_sink: ContextVar[Callable[[str], None] | None] = ContextVar("limit_sink", default=None)
+limit_sink: ContextVar[Callable[[str, bool], None] | None] = ContextVar("limit_sink", default=None)
 
 
-def report_limit(text: str) -> None:
-    """In a method of an external service: warn that the check covers less than the real server can do."""
+def report_limit(text: str, *, is_mistake: bool = False) -> None:
+    """In a method of an external service: warn that the check covers less than the real server can do.
+
+    For a call that an installed package makes, that is only a note, unless it `is_mistake` of the spec.
+    """
     if (sink := limit_sink.get()) is not None:
-        sink(text)
+        sink(text, is_mistake)

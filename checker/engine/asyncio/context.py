@@ -93,10 +93,10 @@ class Context:
         """Record a limit of the check."""
         self.warnings.setdefault(text, Diagnostic(code, text, at))
 
-    def warn_of_call(self, at: Location | None, text: str) -> None:
-        """Record a limit of a service once, at the first line that has met it. A `Diagnostic` counts even in a package."""
+    def warn_of_call(self, at: Location | None, text: str, is_mistake: bool) -> None:
+        """Record a limit of a service once, at the first line that has met it. A mistake counts even in a package."""
         shown = f"{format_place(at)}: {text}" if at else text
-        if is_in_package(at) and not isinstance(text, Diagnostic):
+        if is_in_package(at) and not is_mistake:
             self.internals.setdefault(text, Diagnostic(NoteCode.PACKAGE_LIMIT, shown, at))
         else:
             self.warnings.setdefault(text, Diagnostic(WarningCode.MODEL_LIMIT, shown, at))

@@ -54,12 +54,17 @@ _KEYS = """
 _GUARDED = f"SELECT relname::text {_RELATIONS} IN ('r', 'p', 'v') AND (relrowsecurity OR relacl IS NOT NULL)"
 
 GATE = 0x51554F52
-"""With the id of its backend, the advisory lock that a write passes after it has taken its snapshot."""
+"""With the id of its backend, the advisory lock that a statement passes after it has taken its snapshot."""
 
-_PASS_GATE = f"""
+PASS_GATE = (
+    f"CASE pg_advisory_lock({GATE}, pg_backend_pid())::text "
+    f"WHEN '' THEN NOT pg_advisory_unlock({GATE}, pg_backend_pid()) END"
+)
+"""A condition that waits until the gate is open, and is always false."""
+
+_GATE_TRIGGER = f"""
     CREATE TRIGGER quorate_gate BEFORE INSERT OR UPDATE OR DELETE ON {{}} FOR EACH STATEMENT
-    WHEN (CASE pg_advisory_lock({GATE}, pg_backend_pid())::text WHEN '' THEN NOT pg_advisory_unlock({GATE}, pg_backend_pid()) END)
-    EXECUTE FUNCTION suppress_redundant_updates_trigger()
+    WHEN ({PASS_GATE}) EXECUTE FUNCTION suppress_redundant_updates_trigger()
 """
 """Only its condition runs."""
 
@@ -124,7 +129,7 @@ class Tables:
             if [*self.words.values()].count(self.words.get(name, "")) == 1:  # two schemas can use one name
                 self.keys[self.words[name]].append(frozenset(columns))
         if not admin.ask("SELECT 1 FROM pg_trigger WHERE tgname = 'quorate_gate'"):
-            admin.ask("; ".join(_PASS_GATE.format(name) for name in self.words))
+            admin.ask("; ".join(_GATE_TRIGGER.format(name) for name in self.words))
         parts = [f"quote_literal(array(SELECT _r FROM ONLY {name} _r ORDER BY ctid))" for name in self.names]
         parts += [
             f"to_json(array(SELECT _r FROM {name} _r ORDER BY {self._find_key(name)}))::text"

@@ -26,7 +26,7 @@ from enum import Enum
 from typing import NamedTuple
 
 from checker.engine.servers.postgres import limits
-from checker.engine.servers.postgres.contents import GATE, Contents, Tables
+from checker.engine.servers.postgres.contents import GATE, PASS_GATE, Contents, Tables
 from checker.engine.servers.postgres.display import shorten
 from checker.engine.servers.postgres.server import CLOCK, DRAW, NOTICES, START, Server
 from checker.engine.servers.postgres.sql import (
@@ -105,7 +105,7 @@ class Signal(Enum):
 class Event(NamedTuple):
     """What a session does, at a time in microseconds since the start. Its random values derive from `seed`.
 
-    A write that `is_paused` stops once it has its snapshot, as if it waited for a lock that is now free.
+    A statement that `is_paused` stops once it has its snapshot, as if it waited for a lock that is now free.
     """
 
     client: Client
@@ -156,7 +156,7 @@ class EventResult(NamedTuple):
     reply: bytes | None
     version: int
     notices: frozenset[str] = frozenset()
-    limits: tuple[str, ...] = ()
+    limits: tuple[limits.Limit, ...] = ()
 
 
 class Database:
@@ -231,8 +231,9 @@ class Database:
 
     def _continue(self, backend: Backend, *, is_cancelled: bool) -> None:
         with suppress(ProcessLookupError):
-            for number in ([signal.SIGINT] if is_cancelled else []) + [signal.SIGCONT]:
-                os.kill(backend.pid, number)
+            if is_cancelled:
+                os.kill(backend.pid, signal.SIGINT)
+            os.kill(backend.pid, signal.SIGCONT)
 
     # -- steps --
 
@@ -266,7 +267,7 @@ class Database:
         if (
             not early.reply
             or early.reply[-1:] != IN_TRANSACTION
-            or any(limits.PROGRAM in x for x in early.limits)
+            or any(limit.reason == limits.PROGRAM for limit in early.limits)
         ):
             return None
         late = self.step(early.version, waiter).version
@@ -287,7 +288,7 @@ class Database:
         found = []
         if (whole := _remove_row_limit(event, outcome.reply)) is not None:  # it may have left rows unread
             found += [
-                each for each in self._compute(version, whole).limits if each.endswith(limits.UNORDERED)
+                each for each in self._compute(version, whole).limits if each.reason == limits.UNORDERED
             ]
         has_run = sql and outcome.reply and not find_error(outcome.reply)
         if has_run and (sql in self._tied or self._has_tie(version, event, outcome.reply)):
@@ -366,62 +367,97 @@ class Database:
             self.tables.note_writes(*self._writes[event])
 
     def _compute(self, version: int, event: Event) -> EventResult:
+        """Run an event in a state, and return its result. The state after it gets a version if it is new."""
         self._load(version)
-        state, client, action = self.states[version], event.client, event.action
-        before = state.busy.get(client)
-        sql = read_sql(action.messages) if isinstance(action, Request) else before.sql if before else ""
-        statement = read_statement(sql)
-        is_pure = statement.is_query and statement.words.isdisjoint(self.tables.unsafe_names)
-        # Unless it is refused, a CREATE finds that its relation exists. Only that of an index locks a table first.
-        is_pure |= statement.verb == "create" and "index" not in statement.words
-        marks = (
-            None if is_pure or statement.verb in ENDS or action is Signal.CLOSE else self.tables.read_marks()
-        )
-        effect = self._apply(event, reads_timeouts=before is None or before.status != ABORTED)
-        reply, notices = effect.reply, frozenset(effect.notices & {CLOCK, START, DRAW})
-        locks = self._read_locks(client, statement)
-        written = {lock.split(" ", 2)[2] for lock in locks if lock.startswith("relation RowExclusiveLock")}
-        # A statement also runs the triggers of the tables to which it cascades, and a query runs none of its own.
-        tables = self.tables.words
-        names = statement.words - {*tables.values()} if statement.verb == "select" else statement.words
-        names |= {tables[name] for name in written & tables.keys() if marks is not None}
-        activity = self._describe_session(before or Activity(IDLE), client, statement, names, effect, locks)
-        gained = activity.advisory_locks - (before.advisory_locks if before else 0)
-        marked = 0 if marks is None else len(self.tables.read_marks() - marks)
-        is_guarded = (
-            reply and activity.status != ABORTED and not statement.words.isdisjoint(self.tables.guarded)
-        )
-        seen = limits.Observation(
-            statement, reply, effect.notices, effect.timeouts, locks, written,
-            locked=0 if marks is None else max(marked, gained, count_rows(reply, b"INSERT")),
-            runs_program=statement.verb == "do" or (marks is not None and not names.isdisjoint(self.tables.programs)),
-            is_concurrent=bool(state.busy.keys() - {client}),
-            bypasses_guard=bool(is_guarded) and self._assigned[client].ask("SHOW is_superuser") == ["on"],
-        )  # fmt: skip
-        found = limits.list_limits(seen, self.tables)
-        if isinstance(action, Request) and reply is not None and activity.status != ABORTED and not notices:
-            has_effect = activity.has_settings or any("AccessShareLock" not in lock for lock in locks)
-            if before is None and (is_pure or statement.is_preparation) and not has_effect:
-                self._assigned[client].ask("ROLLBACK")  # its held requests come again with the next one
-                self._loaded = version
-                return EventResult(reply, version, notices, found)
-            if before and is_pure and not action.held and "snapshot" not in locks and _is_whole(action):
-                self._loaded = version
-                return EventResult(reply, version, notices, found)
-        after = self._describe(state, event, reply, statement, activity)
-        is_untouched = not (
-            seen.locked or seen.runs_program or written - tables.keys() or "SIRead" in str(locks)
-        )
-        if reply is None and isinstance(action, Request) and is_untouched:
-            is_paused = event.is_paused and not after.busy[client].blockers
-            after = after._replace(before_wait=version if is_paused or statement.verb in _ROW_VERBS else None)
-        self._note_writes(event, reply, statement, written, state.contents, after.contents)
+        state = self.states[version]
+        before = state.busy.get(event.client)
+        seen, activity = self._observe(state, event)
+        notices = frozenset(seen.notices) & {CLOCK, START, DRAW}
+        result = EventResult(seen.reply, version, notices, limits.list_limits(seen, self.tables))
+        if not notices and self._leaves_nothing(event, before, activity, seen):
+            if before is None:
+                self._assigned[event.client].ask("ROLLBACK")  # its held requests come again with the next one
+            self._loaded = version
+            return result
+        after = self._describe(state, event, seen.reply, seen.statement, activity)
+        if self._can_be_overtaken(event, seen, after):
+            after = after._replace(before_wait=version)
+        self._note_writes(event, seen, state.contents, after.contents)
         version = self._versions.setdefault(after[:2], len(self.states))
         if version == len(self.states):
             self.states.append(after)
         # An index finds an updated row at its old position, and a restored one at its new. Every run must see the same.
         self._loaded = version if after.log else None
-        return EventResult(reply, version, notices, found)
+        return result._replace(version=version)
+
+    def _observe(self, state: State, event: Event) -> tuple[limits.Observation, Activity]:
+        """Run an event in the loaded state. Return what the server shows of it, and what the session then does."""
+        client, action = event.client, event.action
+        before = state.busy.get(client, Activity(IDLE))
+        statement = read_statement(read_sql(action.messages) if isinstance(action, Request) else before.sql)
+        may_lock = not (self._is_pure(statement) or statement.verb in ENDS or action is Signal.CLOSE)
+        marks = self.tables.read_marks() if may_lock else set()
+        effect = self._apply(event, reads_timeouts=before.status != ABORTED)
+        locks = self._read_locks(client, statement)
+        written = {lock.split(" ", 2)[2] for lock in locks if lock.startswith("relation RowExclusiveLock")}
+        # A statement also runs the triggers of the tables to which it cascades, and a query runs none of its own.
+        tables = self.tables.words
+        names = statement.words - {*tables.values()} if statement.verb == "select" else statement.words
+        if may_lock:
+            names |= {tables[name] for name in written & tables.keys()}
+        activity = self._describe_session(before, client, statement, names, effect, locks)
+        locked = 0
+        if may_lock:
+            locked = max(
+                len(self.tables.read_marks() - marks),
+                activity.advisory_locks - before.advisory_locks,
+                count_rows(effect.reply, b"INSERT"),
+            )
+        has_succeeded = bool(effect.reply) and activity.status != ABORTED
+        is_guarded = has_succeeded and not statement.words.isdisjoint(self.tables.guarded)
+        seen = limits.Observation(
+            statement=statement,
+            reply=effect.reply,
+            notices=effect.notices,
+            timeouts=effect.timeouts,
+            locks=locks,
+            written=written,
+            locked=locked,
+            runs_program=statement.verb == "do" or (may_lock and not names.isdisjoint(self.tables.programs)),
+            is_concurrent=bool(state.busy.keys() - {client}),
+            bypasses_guard=is_guarded and self._assigned[client].ask("SHOW is_superuser") == ["on"],
+        )
+        return seen, activity
+
+    def _is_pure(self, statement: Statement) -> bool:
+        """True if the text shows that a statement changes nothing, and locks no row."""
+        # Unless it is refused, a CREATE finds that its relation exists. Only that of an index locks a table first.
+        if statement.verb == "create":
+            return "index" not in statement.words
+        return statement.is_query and statement.words.isdisjoint(self.tables.unsafe_names)
+
+    def _leaves_nothing(
+        self, event: Event, before: Activity | None, after: Activity, seen: limits.Observation
+    ) -> bool:
+        """True if the state need not record an event, because no later statement can notice it."""
+        request = event.action
+        if not isinstance(request, Request) or seen.reply is None or after.status == ABORTED:
+            return False
+        is_pure = self._is_pure(seen.statement)
+        if before is None:
+            has_effect = after.has_settings or any("AccessShareLock" not in lock for lock in seen.locks)
+            return (is_pure or seen.statement.is_preparation) and not has_effect
+        return is_pure and not request.held and "snapshot" not in seen.locks and _is_whole(request)
+
+    def _can_be_overtaken(self, event: Event, seen: limits.Observation, after: State) -> bool:
+        """True if a statement has begun to wait before it has changed or locked any row."""
+        if seen.reply is not None or not isinstance(event.action, Request):
+            return False
+        has_read_locks = any("SIRead" in lock for lock in seen.locks)
+        if seen.locked or seen.runs_program or seen.written - self.tables.words.keys() or has_read_locks:
+            return False
+        is_at_gate = event.is_paused and not after.busy[event.client].blockers
+        return is_at_gate or seen.statement.verb in _ROW_VERBS
 
     def _describe_session(
         self,
@@ -465,17 +501,10 @@ class Database:
             else State(contents, (), contents, {})
         )
 
-    def _note_writes(
-        self,
-        event: Event,
-        reply: bytes | None,
-        statement: Statement,
-        written: set[str],
-        old: Contents,
-        new: Contents,
-    ) -> None:
+    def _note_writes(self, event: Event, seen: limits.Observation, old: Contents, new: Contents) -> None:
+        statement, reply = seen.statement, seen.reply
         names, size, count = self._writes.get(event, (frozenset(), 0, 1))
-        names |= written | {
+        names |= seen.written | {
             n for n, a, b in zip(self.tables.names, old.literals, new.literals, strict=True) if a != b
         }
         if reply and find_error(reply):  # it has released its locks, but left its rows
@@ -509,7 +538,7 @@ class Database:
             gate = f"{GATE}, {self.connect(event.client).pid}"
             self._enter().ask(f"SELECT pg_advisory_lock({gate})")
             try:
-                effect = self._run(event, reads_timeouts)
+                effect = self._run(_add_gate(event), reads_timeouts)
             finally:
                 self._enter().ask(f"SELECT pg_advisory_unlock({gate})")
         self._seed = None if DRAW in effect.notices else self._seed
@@ -559,6 +588,17 @@ class Database:
             notices,
             timeouts,
         )
+
+
+def _add_gate(event: Event) -> Event:
+    """Make a query pass the gate. A write does so anyway, in a trigger of its table."""
+    request = event.action
+    assert isinstance(request, Request)
+    statement = read_statement(read_sql(request.messages))
+    if statement.is_write:
+        return event
+    messages = replace_sql(request.messages, statement.sql, statement.precede_with(PASS_GATE))
+    return event._replace(action=request._replace(messages=messages))
 
 
 def _remove_row_limit(event: Event, reply: bytes | None) -> Event | None:

@@ -10,7 +10,6 @@ from checker.engine.servers.postgres.display import shorten
 from checker.engine.servers.postgres.server import RANDOM, SLEEP
 from checker.engine.servers.postgres.sql import IDLE_TIMEOUTS, Statement
 from checker.engine.servers.postgres.wire import find_error, split
-from checker.result.diagnostics import Diagnostic, WarningCode
 
 SEVERAL_ROWS = "locks several rows in one step. Races and deadlocks between those locks are not explored."
 UNORDERED = "has no ORDER BY, and only one order of its rows is explored."
@@ -31,6 +30,13 @@ NEVER_IDLE = "To end a session, aim `Timeouts` at the database."
 INVALID = "fails in every run, so the code after it is not checked. The server says:"
 
 
+class Limit(NamedTuple):
+    """The text of a warning, and the constant above that is its reason."""
+
+    reason: str
+    text: str
+
+
 class Observation(NamedTuple):
     """What the server has shown of one statement. It has `locked` this number of rows or advisory keys."""
 
@@ -46,10 +52,9 @@ class Observation(NamedTuple):
     bypasses_guard: bool
 
 
-def list_limits(seen: Observation, tables: Tables) -> tuple[str, ...]:
+def list_limits(seen: Observation, tables: Tables) -> tuple[Limit, ...]:
     """Return the warnings about a statement."""
     statement, packets = seen.statement, split(seen.reply or b"")
-    error = each.fields if (each := find_error(seen.reply or b"")) else {"C": "", "M": ""}
     has_fine_locks = any(lock.startswith(("page SIRead", "tuple SIRead")) for lock in seen.locks)
     is_touched = {
         SEVERAL_ROWS: seen.locked > 1,
@@ -64,16 +69,19 @@ def list_limits(seen: Observation, tables: Tables) -> tuple[str, ...]:
         ONE_PLAN: seen.is_concurrent and has_fine_locks and not statement.words.isdisjoint(tables.keys),
         SUPERUSER: seen.bypasses_guard,
     }
-    idle = [
-        f"`{name}` is set, but never fires. {NEVER_IDLE}" for name in IDLE_TIMEOUTS if name in seen.timeouts
+    limits = [describe(statement.sql, reason) for reason, is_met in is_touched.items() if is_met]
+    limits += [
+        Limit(NEVER_IDLE, f"`{name}` is set, but never fires. {NEVER_IDLE}")
+        for name in IDLE_TIMEOUTS
+        if name in seen.timeouts
     ]
-    found = [*(describe(statement.sql, limit) for limit, is_met in is_touched.items() if is_met), *idle]
+    error = find_error(seen.reply or b"")
     # The schema never changes, so neither does an error in the syntax or in a name. A policy depends on the row.
-    if error["C"].startswith("42") and error["C"] != "42501":
-        found.append(Diagnostic(WarningCode.MODEL_LIMIT, describe(statement.sql, f"{INVALID} {error['M']}.")))
-    return tuple(found)
+    if error is not None and error.fields["C"].startswith("42") and error.fields["C"] != "42501":
+        limits.append(Limit(INVALID, f"{describe(statement.sql, INVALID).text} {error.fields['M']}."))
+    return tuple(limits)
 
 
-def describe(sql: str, limit: str) -> str:
+def describe(sql: str, reason: str) -> Limit:
     """Return the warning that a statement has a limit. It is the same for all values."""
-    return f"`{shorten(sql, has_values=False)}` {limit}"
+    return Limit(reason, f"`{shorten(sql, has_values=False)}` {reason}")

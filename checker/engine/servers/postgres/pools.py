@@ -1,16 +1,15 @@
 """Warns where it would matter that threads share a pool of connections. Here, each process has a pool of its own.
 
 Threads could tell in two ways: one gets what another has left in a session, or the pool runs dry while each holds one
-connection and waits for a second. SQLAlchemy's loaders are watched here too, because their order is that of a set.
+connection and waits for a second.
 """
 
 from __future__ import annotations
 
 import sys
-from collections import Counter
 from collections.abc import Callable
 from functools import wraps
-from typing import Any
+from typing import Any, NamedTuple
 
 from checker.engine.asyncio.blocking.guest import current_guest
 from checker.engine.servers.postgres.session import Session
@@ -24,18 +23,19 @@ EXHAUSTION = (
     "exhaust it."
 )
 
-LOADERS = (
-    "this loads several relationships in an order that differs between interpreters. Only one order is explored, which "
-    "matters if another session commits in between."
-)
 
-_loads: dict[tuple[Any, ...], Any] = {}
-"""The first relationship that the last query has loaded, by the path to its parent."""
+class _Loan(NamedTuple):
+    """A connection that is out of its pool."""
+
+    session: Session
+    pool_id: int
+    state_before: Any
+
 
 sessions: list[Session] = []
 """Those of this guest, in the order in which they were opened."""
 
-_lent: dict[int, tuple[Session, int, Any]] = {}
+_lent: dict[int, _Loan] = {}
 _known: dict[int, Session] = {}
 
 
@@ -43,22 +43,15 @@ def _lend(connection: object, pool: object) -> None:
     """A connection that is lent for the first time has just been opened."""
     if sessions:
         session = _known.setdefault(id(connection), sessions[-1])
-        _lent[id(connection)] = session, id(pool), session.lasting_state
-        if Counter(own for _, own, _ in _lent.values())[id(pool)] > 1:
+        _lent[id(connection)] = _Loan(session, id(pool), session.lasting_state)
+        if sum(loan.pool_id == id(pool) for loan in _lent.values()) > 1:
             current_guest().report(EXHAUSTION)
 
 
 def _take_back(connection: object) -> None:
     loan = _lent.pop(id(connection), None)
-    if loan and loan[0].lasting_state != loan[2] and not getattr(connection, "closed", False):
+    if loan and loan.session.lasting_state != loan.state_before and not getattr(connection, "closed", False):
         current_guest().report(LEAK)
-
-
-def _note_query(query: Any) -> None:
-    if not query.is_relationship_load or query.lazy_loaded_from is not None:
-        _loads.clear()
-    elif (path := query.loader_strategy_path.path) and _loads.setdefault(path[:-1], path[-1]) is not path[-1]:
-        current_guest().report(LOADERS)
 
 
 def _follow(cls: type[Any], name: str, notice: Callable[..., object]) -> None:
@@ -67,7 +60,8 @@ def _follow(cls: type[Any], name: str, notice: Callable[..., object]) -> None:
 
     @wraps(method)
     def call(*arguments: Any, **keywords: Any) -> Any:
-        notice(result := method(*arguments, **keywords), *arguments, **keywords)
+        result = method(*arguments, **keywords)
+        notice(result, *arguments, **keywords)
         return result
 
     setattr(cls, name, call)
@@ -80,8 +74,6 @@ def watch_pools() -> None:
         _follow(pools.QueuePool, "connect", lambda proxy, pool: _lend(proxy.dbapi_connection, pool))
         listen(pools.QueuePool, "connect", lambda connection, _: _known.pop(id(connection), None))
         listen(pools.QueuePool, "checkin", lambda connection, _: _take_back(connection))
-        if (orm := sys.modules.get("sqlalchemy.orm")) is not None:
-            listen(orm.Session, "do_orm_execute", _note_query)
     if (pools := sys.modules.get("psycopg2.pool")) is not None:
         for cls in (pools.SimpleConnectionPool, pools.ThreadedConnectionPool):
             _follow(cls, "getconn", lambda connection, pool, *_, **__: _lend(connection, pool))

@@ -38,8 +38,8 @@ class PostgresServer(Service):
 
     Any waiter in a deadlock can be its victim. With `lock_timeout` or `statement_timeout`, any wait for a lock can
     time out. `now()` is the time of `BEGIN`, on the clock that all processes share. If a write reads other rows,
-    other sessions can commit between its snapshot and its lock. The target "db.commit" includes the commit of a
-    statement outside a transaction.
+    or a `SELECT ... FOR UPDATE` searches one table without a unique key, other sessions can commit between its
+    snapshot and its lock. The target "db.commit" includes the commit of a statement outside a transaction.
 
     Besides changes to the schema, temporary tables, `TRUNCATE`, `COPY` and `LISTEN`, these are refused: `currval`,
     a lock in `ACCESS EXCLUSIVE` mode, and a result that differs when the statement runs again, such as `xmin`.

@@ -173,27 +173,51 @@ class Statement:
 
     def locks_after_read(self, tables: Collection[str], opaque: Collection[str]) -> bool:
         """True for a query that may get a lock after others have changed what it read. Only a locked row is read again."""
-        is_advisory = any(re.match(r"pg_(try_)?advisory_(xact_)?lock", word) for word in self.words)
-        has_lock = is_advisory or (
-            self.verb in ("select", "with") and not self.is_query and "for" in self.words
-        )
+        has_lock = self._takes_advisory_lock or self._may_lock_rows
         if self.is_write or not has_lock or self.words.isdisjoint({*tables, *opaque}):
             return False
-        if self._tree is None or is_advisory or not self.words.isdisjoint(opaque):
+        if self._tree is None or self._takes_advisory_lock or not self.words.isdisjoint(opaque):
             return True
-        reads = (each for each in self._tree.find_all(exp.Table) if each.name.lower() in tables)
-        return (
-            self._tree.find(exp.Lock) is not None and sum(type(x.parent) is not exp.Lock for x in reads) > 1
-        )
+        return len(self._list_locked_reads(tables)) > 1
 
-    def writes_after_read(self, keys: Keys, opaque: Collection[str]) -> bool:
-        """True for a write that reads more than the one row that a unique key selects."""
-        if not self.is_write or (tree := self._tree) is None or not self.words.isdisjoint(opaque):
-            return self.is_write
+    def needs_pause(self, keys: Keys, opaque: Collection[str]) -> bool:
+        """True if the search must let others commit between the statement's snapshot and its locks.
+
+        That holds for a write, and for a SELECT ... FOR UPDATE of one table, unless a unique key selects their only row.
+        """
+        if not self.is_write and not self._may_lock_rows:
+            return False
+        tree = self._tree
+        if not self.is_write:
+            tables = [] if tree is None else self._list_locked_reads(keys)
+            return len(tables) == 1 and not _is_unique(tables[0], _list_fixed(tree), keys)
+        if tree is None or self._takes_advisory_lock or not self.words.isdisjoint(opaque):
+            return True
         tables = list(tree.find_all(exp.Table))
         return len(tables) != 1 or not (
             self.verb == "insert" or _is_unique(tables[0], _list_fixed(tree), keys)
         )
+
+    def precede_with(self, condition: str) -> str:
+        """Return a query with the same result that evaluates a false condition after its snapshot, before any row."""
+        tokens = [token for token in self._tokens if token.token_type is not TokenType.SEMICOLON]
+        query = self.sql[tokens[0].start : tokens[-1].end + 1]
+        return f"SELECT * FROM ({query}) _ OFFSET ({condition})::int"  # noqa: S608 - the user's own
+
+    @property
+    def _takes_advisory_lock(self) -> bool:
+        return any(re.match(r"pg_(try_)?advisory_(xact_)?lock", word) for word in self.words)
+
+    @property
+    def _may_lock_rows(self) -> bool:
+        return self.verb in ("select", "with") and "for" in self.words
+
+    def _list_locked_reads(self, tables: Collection[str]) -> list[Any]:
+        """Return each mention of one of the tables, if the query has a locking clause. `FOR UPDATE OF` is no read."""
+        if self._tree.find(exp.Lock) is None:
+            return []
+        mentions = (each for each in self._tree.find_all(exp.Table) if each.name.lower() in tables)
+        return [each for each in mentions if type(each.parent) is not exp.Lock]
 
     def picks_any_row(self, keys: Keys) -> bool:
         """True if DISTINCT ON, a window or UPDATE ... FROM takes whichever of several rows comes first."""

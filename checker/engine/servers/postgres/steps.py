@@ -13,7 +13,7 @@ import networkx
 from checker.engine.asyncio.blocking.guest import SETUP_S, current_guest, run_alone
 from checker.engine.asyncio.blocking.messages import Kind
 from checker.engine.asyncio.context import Context
-from checker.engine.servers.postgres import pools
+from checker.engine.servers.postgres import limits, loaders, pools
 from checker.engine.servers.postgres.database import Client, Database, Event, Request, Signal
 from checker.engine.servers.postgres.display import PAUSES, WAITS, Answer
 from checker.engine.servers.postgres.display import describe_request as describe_request
@@ -98,11 +98,11 @@ def predict(index: int, client: Client, request: Request, must_be_inert: bool) -
 
 
 def execute(service: Any, client: Client, request: Request, origin: Origin | None) -> Answer:
-    """Run a statement. A write that reads other rows may also stop once it has its snapshot, so that others can commit."""
+    """Run a statement. One that reads rows before it locks may also stop once it has its snapshot, so that others can commit."""
     with _use(service.database) as database:
         statement, tables = read_statement(read_sql(request.messages)), database.tables
     step: Any = scheduler.get()
-    is_paused = statement.writes_after_read(tables.keys, tables.opaque) and step.branch()
+    is_paused = statement.needs_pause(tables.keys, tables.opaque) and step.branch()
     return take(service, client, request, origin, is_paused=is_paused)
 
 
@@ -134,7 +134,7 @@ def take(
             event = event._replace(seed=int.from_bytes(blake2b(name.encode(), digest_size=7).digest()))
         supplied |= needs
     for limit in outcome.limits:
-        report_limit(limit)
+        report_limit(limit.text, is_mistake=limit.reason == limits.INVALID)
     before, after = database.states[service.version], database.states[outcome.version]
     if after.contents.rows != before.contents.rows:
         service.rows = database.tables.decode(after.contents)
@@ -153,7 +153,8 @@ def resume(service: Any, client: Client, origin: Origin | None) -> Answer:
     signals = [Signal.RESUME]
     if blockers := busy[client].blockers:
         is_deadlocked = any(networkx.has_path(waits, other, client) for other in blockers)
-        signals = ([Signal.DEADLOCK] if is_deadlocked else []) + [*busy[client].timeouts]
+        signals = [Signal.DEADLOCK] if is_deadlocked else []
+        signals += busy[client].timeouts
     return take(service, client, choose(signals), origin)
 
 
@@ -197,6 +198,7 @@ def redirect(cls: type[Any]) -> dict[int, Any]:
         return guest.gateways[cls]
 
     pools.watch_pools()
+    loaders.watch_loaders()
     return redirect_drivers(find_gateway)
 
 

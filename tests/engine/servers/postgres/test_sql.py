@@ -202,6 +202,23 @@ CASES = {
         ],
         {((total,), ()) for total in (0, 4, 5, 1)},
     ),
+    "a locking read whose snapshot lacks a matching row": (
+        [
+            ["SELECT k FROM cell WHERE v = 0 AND k <> 'y' ORDER BY k LIMIT 1 FOR UPDATE;"],
+            ["INSERT INTO cell VALUES ('z', 0)", put("x", 1)],
+        ],
+        {(("x",), ()), (("z",), ()), ((), ())},
+    ),
+    "a write by key whose snapshot is older than its advisory lock": (
+        [
+            [
+                put("x", "v")
+                + " AND CASE WHEN pg_try_advisory_xact_lock(1) THEN v <> 2 ELSE true END RETURNING k"
+            ],
+            ["SELECT 1 FROM pg_advisory_lock(1)", put("x", 2), put("x", 1), "SELECT pg_advisory_unlock(1)"],
+        ],
+        {(("x",), (1, True)), ((), (1, True))},
+    ),
     "now is the time of BEGIN": (
         [transact(X, "SELECT ends < now() FROM lease"), ["UPDATE lease SET ends = now()", put("x", 1)]],
         {((x, is_older), ()) for x in (0, 1) for is_older in (False, True)},

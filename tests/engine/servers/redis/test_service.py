@@ -46,7 +46,7 @@ class Recorder:
     def run(self, service: RedisServer, use: Callable[[Any], Awaitable[Any]], **options: Any) -> Any:
         async def main() -> Any:
             scheduler.set(self)
-            limit_sink.set(self.limits.append)
+            limit_sink.set(lambda text, _: self.limits.append(text))
             return await use(service.client(decode_responses=True, **options))
 
         return asyncio.run(main())
