@@ -15,6 +15,19 @@ from checker.lang import source
 MAX_ATTEMPTS = 32
 """A loop over a longer `range` counts as polling if it can end early."""
 
+Loop = ast.While | ast.For | ast.AsyncFor
+
+
+def list_enclosing_loops(tree: ast.AST, line: int) -> list[Loop]:
+    """Return the loops around a line, outermost first."""
+    loops = (node for node in ast.walk(tree) if isinstance(node, Loop))
+    return [loop for loop in loops if loop.lineno <= line <= (loop.end_lineno or 0)]
+
+
+def has_exit(loop: Loop) -> bool:
+    """True if a loop contains a `break` or a `return`."""
+    return any(isinstance(node, ast.Break | ast.Return) for node in ast.walk(loop))
+
 
 @lru_cache(maxsize=4096)
 def is_in_finite_loop(file: str, first_line: int, line: int, *, is_new: bool) -> bool:
@@ -23,15 +36,13 @@ def is_in_finite_loop(file: str, first_line: int, line: int, *, is_new: bool) ->
     if tree is None:
         return False
 
-    def is_finite(loop: ast.While | ast.For | ast.AsyncFor) -> bool:
-        has_exit = any(isinstance(node, ast.Break | ast.Return) for node in ast.walk(loop))
+    def is_finite(loop: Loop) -> bool:
         if isinstance(loop, ast.While):
-            return not has_exit and _counts(loop)
+            return not has_exit(loop) and _counts(loop)
         length = _measure(loop.iter, tree)
-        return not has_exit or (is_new if length is None else length <= MAX_ATTEMPTS)
+        return not has_exit(loop) or (is_new if length is None else length <= MAX_ATTEMPTS)
 
-    loops = (x for x in source.nodes_in(tree, ast.stmt) if isinstance(x, ast.While | ast.For | ast.AsyncFor))
-    return all(is_finite(x) for x in loops if first_line <= x.lineno <= line <= (x.end_lineno or 0))
+    return all(is_finite(loop) for loop in list_enclosing_loops(tree, line) if loop.lineno >= first_line)
 
 
 def _counts(loop: ast.While) -> bool:

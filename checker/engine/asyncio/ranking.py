@@ -19,6 +19,7 @@ from typing import Any
 
 from checker.engine.asyncio.heap import frame_of
 from checker.frontend.confinement.objects import attributes_of
+from checker.frontend.enclosing_statements import has_exit, list_enclosing_loops
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 
@@ -46,7 +47,9 @@ def measure_ranks(objects: Iterable[Any], limit: int) -> Counter[Any]:
 
 def _count_remaining(values: Iterable[Any], depth: int = 0) -> Iterator[int]:
     """Yield the number of items left in each built-in iterator, also inside `enumerate`, `zip` and the like."""
-    for value in values if depth < _MAX_WRAPPERS else ():
+    if depth >= _MAX_WRAPPERS:
+        return
+    for value in values:
         cls = type(value)
         is_builtin = cls.__module__ in ("builtins", "itertools", "collections", "_collections")
         is_iterator = is_builtin and hasattr(cls, "__next__") and frame_of(value) is None
@@ -63,12 +66,8 @@ def _list_comparisons(code: CodeType, line: int) -> tuple[tuple[ast.expr, ast.ex
     is_internal = owner_of(code.co_filename) in (Owner.PYTHON, Owner.QUORATE)
     function = None if is_internal else source.code_node(code)
     pairs: dict[ast.expr, ast.expr] = {}
-    nodes = ast.walk(function) if function else ()
-    for loop in (node for node in nodes if isinstance(node, ast.While | ast.For | ast.AsyncFor)):
-        if not loop.lineno <= line <= (loop.end_lineno or 0):
-            continue
-        has_exit = any(isinstance(node, ast.Break | ast.Return) for node in ast.walk(loop))
-        if has_exit or isinstance(loop, ast.While):
+    for loop in list_enclosing_loops(function, line) if function else ():
+        if has_exit(loop) or isinstance(loop, ast.While):
             for node in ast.walk(loop):
                 match node:
                     case ast.Compare(left, _, rest):

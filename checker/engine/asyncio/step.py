@@ -390,15 +390,21 @@ class ProcessStep:
         if self._reverses and len(members) > 2:
             self.order_site = locate(frame)
             self.context.has_sampled_order = True
-        return members[::-1] if self._reverses else members if len(members) < 3 else self.order_set(members)
+        if self._reverses:
+            return members[::-1]
+        return self.order_set(members) if len(members) > 2 else members
 
     def order_set(self, members: list[T]) -> list[T]:
         """Give a set that the code has built its order. Further runs of the step put each member first, and reverse it."""
         if self.may_choose and self._rotation is None:
-            self._rotation = self.script.pick(min(len(members) + (len(members) > 2), MAX_PROBES))
+            orders = len(members) + 1 if len(members) > 2 else len(members)  # a pair has no third order
+            self._rotation = self.script.pick(min(orders, MAX_PROBES))
             self.probe_site = locate(find_user_frame(sys._getframe(1))) if self._rotation else None
-        turn = (self._rotation or 0) % (len(members) + 1)
-        return members[::-1] if turn == 1 else members[max(turn - 1, 0) :] + members[: max(turn - 1, 0)]
+        number = (self._rotation or 0) % (len(members) + 1)
+        if number == 1:
+            return members[::-1]
+        first = max(number - 1, 0)
+        return members[first:] + members[:first]
 
     def branch(self) -> bool:
         """Return either value, without a note."""
@@ -510,7 +516,8 @@ def _is_at_first_statement(code: CodeType, line: int) -> bool:
     node = source.code_node(code)
     if not isinstance(node, ast.AsyncFunctionDef):
         return True
-    return line <= (node.body[ast.get_docstring(node) is not None].end_lineno or line)
+    first = node.body[0 if ast.get_docstring(node) is None else 1]
+    return line <= (first.end_lineno or line)
 
 
 def format_duration(seconds: float) -> str:
