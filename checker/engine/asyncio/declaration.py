@@ -245,8 +245,10 @@ def _list_instances(model: Any, marked: Marked) -> list[ProcessCopy]:
     counts = Counter(identity for _, identity, _ in copies)
 
     def title(name: str, identity: tuple[Any, ...]) -> str:
-        is_clear = bool(identity) and isinstance(identity[0], Sort) and counts[identity] == 1
-        return show(identity[0]) if is_clear else f"{name}({show(identity[0])})" if identity else name
+        if not identity:
+            return name
+        is_clear = isinstance(identity[0], Sort) and counts[identity] == 1
+        return show(identity[0]) if is_clear else f"{name}({show(identity[0])})"
 
     return [
         ProcessCopy(name, me, title(name, me), role.restart, role.daemon, _find_driver(marked[name][0]))

@@ -31,8 +31,10 @@ def goes_on_later(tables: Tables, start: Configuration) -> bool:
     """True if a clock has stopped, and the processes could make progress if it ran on."""
     queue = [_postpone_horizons(tables, start)]
     seen = set(queue)
+    if start in seen:  # no clock has stopped
+        return False
     with suppress(SpecError):
-        for state in queue if start not in seen else ():
+        for state in queue:
             if len(seen) > MAX_STATES or tables.has_failed(state):
                 break
             if tables.have_returned(state):

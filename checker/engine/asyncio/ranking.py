@@ -65,8 +65,10 @@ def _list_comparisons(code: CodeType, line: int) -> tuple[tuple[ast.expr, ast.ex
     """Return the operands of the comparisons in the loops around a line that can end early. A truth test compares with 0."""
     is_internal = owner_of(code.co_filename) in (Owner.PYTHON, Owner.QUORATE)
     function = None if is_internal else source.code_node(code)
+    if function is None:
+        return ()
     pairs: dict[ast.expr, ast.expr] = {}
-    for loop in list_enclosing_loops(function, line) if function else ():
+    for loop in list_enclosing_loops(function, line):
         if has_exit(loop) or isinstance(loop, ast.While):
             for node in ast.walk(loop):
                 match node:

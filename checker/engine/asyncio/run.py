@@ -394,8 +394,9 @@ class Run(ProcessStep):
     def take_leave(self, own: Member) -> None:
         """Tell the services what they would notice of the end of a blocking process."""
         point, own.point = own.point, None
-        for call in point.message.farewells if point else ():
-            self.post(call)
+        if point:
+            for call in point.message.farewells:
+                self.post(call)
 
     async def wait(self, condition: Any, label: str) -> None:
         """Wait until the search lets the process continue."""
@@ -542,8 +543,9 @@ class Run(ProcessStep):
                 break
             for task in pending:
                 task.cancel()
-            for generator in generators if not pending else ():
-                self.loop.create_task(generator.aclose())
+            if not pending:
+                for generator in generators:
+                    self.loop.create_task(generator.aclose())
             for own in (*self.members.values(), *self._crashed):
                 for _ in range(len(own.ready) + 2 * len(pending)):
                     if own.ready:

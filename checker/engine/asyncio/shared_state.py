@@ -166,7 +166,9 @@ def _find_excess(declared: FiniteType, snapshot: Snapshot) -> Fault | None:
 
 def _class_of_scalar(kind: FiniteType) -> type[Any] | None:
     if isinstance(kind, EnumType | SortType):
-        return None if kind.cls is Absent else str if is_text(kind) else kind.cls
+        if kind.cls is Absent:
+            return None
+        return str if is_text(kind) else kind.cls
     return {IntType: int, BoolType: bool, NoneType: type(None)}.get(type(kind))
 
 

@@ -240,8 +240,9 @@ def _thaw_object(cls: type[Any], fields: Any, iteration: Iteration, old: Any) ->
         value = native_base(cls).__new__(cls)
     for name, item in fields:
         object.__setattr__(value, name, thaw(item, iteration, before.pop(name, None)))
-    for name in before if value is old else ():
-        object.__delattr__(value, name)
+    if value is old:
+        for name in before:
+            object.__delattr__(value, name)
     if "_attrs_cached_hash" in slots_of(cls):
         object.__setattr__(value, "_attrs_cached_hash", None)
     return value

@@ -310,7 +310,8 @@ class ProcessStep:
     def read_shared_clock(self, name: str, *, is_wall: bool = True, is_internal: bool = False) -> float:
         """Read the clock for code in another interpreter, which no `Reading` can follow."""
         self.require_shared_clock()
-        self.context.is_clock_internal &= is_internal
+        if not is_internal:
+            self.context.is_clock_internal = False
         return self._tick(name, is_wall=is_wall, may_pause=True)
 
     def require_shared_clock(self, *aspects: str) -> None:
@@ -332,11 +333,13 @@ class ProcessStep:
             if is_wall and self.context.facts.shares_clock:
                 gaps[TIE] = "in the same millisecond as the last reading"
         gap, note = [*gaps.items()][self.script.pick(len(gaps)) if len(gaps) > 1 else 0]
-        self._may_pause &= not may_pause
+        if may_pause:
+            self._may_pause = False
         if note:
             self.notes.append(note)
-        now = time.now + gap * self.may_choose
-        self.time = time._replace(now=now, was_read=True, pauses=time.pauses + bool(note))
+            time = time._replace(pauses=time.pauses + 1)
+        now = time.now + gap if self.may_choose else time.now
+        self.time = time._replace(now=now, was_read=True)
         return now / 1e6
 
     def _use_readings(self, sites: frozenset[Site]) -> NoReturn:

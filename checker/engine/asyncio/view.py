@@ -108,4 +108,6 @@ def summarise(status: Status) -> str:
         return f"has failed: {status.failure}"
     if status.has_crashed:
         return "has crashed"
-    return "is running" if status.is_running else "has ended" if status.has_started else "has not started"
+    if status.is_running:
+        return "is running"
+    return "has ended" if status.has_started else "has not started"

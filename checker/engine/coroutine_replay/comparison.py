@@ -152,8 +152,9 @@ class Comparison:
         for name in self.lowering.fields:  # for `s.at(...)`
             setattr(state, name, getattr(self.expected, name))
         result = function(state, *self.arguments_of(move))
-        for name in self._shared if result is not None else ():
-            setattr(state, name, getattr(result, name))
+        if result is not None:
+            for name in self._shared:
+                setattr(state, name, getattr(result, name))
         self.expected = thaw(self.declaration.state, move.state)
         self._compare(self.real.instances)
 

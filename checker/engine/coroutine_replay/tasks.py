@@ -58,7 +58,8 @@ class Thread:
     def timeouts(self) -> list[tuple[asyncio.TimerHandle, Callable[[], object]]]:
         """Return the timers that can still fire, innermost first."""
         self.timers = [timer for timer in self.timers if not timer[0].cancelled()]
-        self.is_cancelling &= bool(self.timers)
+        if not self.timers:
+            self.is_cancelling = False
         return self.timers[::-1]
 
     def frames(self) -> list[FrameType]:

@@ -195,9 +195,8 @@ class Session(Protocol):
                 "postgres/unsupported",
             )
         runs = any(packet.kind in b"QBE" for packet in split(messages))
-        begins = statement.verb in (
-            BEGINS if self.status == IDLE else ENDS if "chain" in statement.words else ()
-        )
+        is_chained = statement.verb in ENDS and "chain" in statement.words
+        begins = statement.verb in BEGINS if self.status == IDLE else is_chained
         reply = self._answer(messages, statement, runs)
         if runs and begins and reply[-1:] == IN_TRANSACTION:
             self._note_begin()
@@ -263,11 +262,12 @@ class Session(Protocol):
             self._client = self._client._replace(prelude=(*prelude, messages))
         is_held = statement.is_preparation or statement.verb in ENDS  # ROLLBACK TO undoes a SET LOCAL
         self._held = () if reply[-1:] == IDLE else (*self._held, *([messages] if is_held else []))
-        self._is_implicit &= statement.verb not in BEGINS | ENDS
+        if statement.verb in BEGINS | ENDS:
+            self._is_implicit = False
         return reply
 
     def _predict(self, messages: bytes, runs: bool) -> bytes | None:
-        client, request = self._client._replace(name=""), Request(self._held * runs, messages)
+        client, request = self._client._replace(name=""), Request(self._held if runs else (), messages)
         reply: bytes | None = self._guest.query(
             type(self._service), "predict", self._key, client, request, runs
         )

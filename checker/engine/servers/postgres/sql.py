@@ -56,6 +56,7 @@ _POSITIONAL = frozenset({"row_number", "ntile", "lag", "lead", "first_value", "l
 _AFTER_ORDER = frozenset(
     {")", ";", "limit", "offset", "fetch", "for", "rows", "range", "groups", "returning", "on"}
 )
+_NESTING = {"(": 1, "[": 1, ")": -1, "]": -1}
 _STRINGS = (TokenType.STRING, TokenType.HEREDOC_STRING, TokenType.BYTE_STRING, TokenType.UNICODE_STRING)
 _LOCAL = BEGINS | ENDS | MARKS | RESETS | {"", "set", "deallocate", "close", "unlisten"}
 _WRITES = frozenset({"insert", "update", "delete", "merge"})
@@ -276,7 +277,7 @@ class Statement:
                 elif is_order and text.strip('"') in random:
                     insertions.append((start, f"{key}, "))
                 elif is_order or depth or text.split()[0] not in ("order", "distinct"):
-                    depth += (text in "([") - (text in ")]")
+                    depth += _NESTING.get(text, 0)
                     start = tokens[position + 1][1] if text == "," and not depth else start
                     continue
                 break

@@ -69,8 +69,10 @@ def make_report(fields: Mapping[str, str]) -> Packet:
 
 def read_sql(request: bytes) -> str:
     """Return the text of the last query or Parse in a request."""
-    texts = (body.split(b"\0")[kind == b"P"] for kind, body in split(request)[::-1] if kind in b"QP")
-    return decode(next(texts, b""))
+    for kind, body in reversed(split(request)):
+        if kind in b"QP":
+            return decode(body.split(b"\0")[1 if kind == b"P" else 0])  # a Parse begins with a name
+    return ""
 
 
 def replace_sql(request: bytes, old: str, new: str) -> bytes:

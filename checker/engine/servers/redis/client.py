@@ -198,7 +198,8 @@ class Session:
             self._pass_time(seconds)
         if not self._is_open:
             raise ConnectionError("Connection closed by another task.")
-        self._received += message is not None
+        if message is not None:
+            self._received += 1
         self._replies.append(message)
 
     async def _limit(self, call: Awaitable[Reply]) -> Reply:

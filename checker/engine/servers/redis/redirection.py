@@ -122,10 +122,11 @@ class _Link(Session):
 
     def abandon(self) -> None:
         """The server may still run a command that was sent, although its reply is never read."""
-        guest = current_guest()
-        for command in self._requests[:1] if self._transaction is None else ():
-            if command[0] not in ("MULTI", "WATCH", "UNWATCH", "EXEC", "DISCARD", "CLIENT", "SCRIPT"):
-                guest.post(guest.describe_call("attempt", self._service, command, int(self.protocol)))
+        if not self._requests or self._transaction is not None:
+            return
+        guest, command = current_guest(), self._requests[0]
+        if command[0] not in ("MULTI", "WATCH", "UNWATCH", "EXEC", "DISCARD", "CLIENT", "SCRIPT"):
+            guest.post(guest.describe_call("attempt", self._service, command, int(self.protocol)))
 
     async def read(self, disable_decoding: bool = False, **options: Any) -> Any:
         """`read_response` of the blocking client, for which a `timeout` of None overrides that of the socket."""
