@@ -408,11 +408,12 @@ class Database:
         activity = self._describe_session(before, client, statement, names, effect, locks)
         locked = 0
         if may_lock:
-            locked = max(
-                len(self.tables.read_marks() - marks),
-                activity.advisory_locks - before.advisory_locks,
-                count_rows(effect.reply, b"INSERT"),
-            )
+            rows = len(self.tables.read_marks() - marks)
+            if action is Signal.RESUME and not statement.is_write and _has_paused(state, client):
+                # It also locks the rows that no longer match. Every job queue would get a warning for those.
+                rows = min(rows, sum(packet.kind == b"D" for packet in split(effect.reply or b"")))
+            keys = activity.advisory_locks - before.advisory_locks
+            locked = max(rows, keys, count_rows(effect.reply, b"INSERT"))
         has_succeeded = bool(effect.reply) and activity.status != ABORTED
         is_guarded = has_succeeded and not statement.words.isdisjoint(self.tables.guarded)
         seen = limits.Observation(
@@ -588,6 +589,12 @@ class Database:
             notices,
             timeouts,
         )
+
+
+def _has_paused(state: State, client: Client) -> bool:
+    """True if the statement with which a session waits has stopped at the gate."""
+    events = [event for event, _ in state.log if event.client == client and isinstance(event.action, Request)]
+    return events[-1].is_paused
 
 
 def _add_gate(event: Event) -> Event:
