@@ -49,7 +49,7 @@ class Clock(Shared):
 
     def drift(self, node: Any, forward: bool) -> None:
         """For an action: move a node's clock forward or back by one tick."""
-        if not isinstance(forward, bool) and forward not in (0, 1):
+        if not isinstance(forward, bool) and forward not in (0, 1):  # type: ignore[unreachable]
             reject_call("`drift` takes a node, and then True for forward or False for back")
         offset = self.offsets.get(node, 0) + (1 if forward else -1)
         if offset == 0:

@@ -131,7 +131,7 @@ class KeyValueStore(Service):
 
     def tick(self, together: bool = False) -> None:
         """For an action: let up to one second pass, or with `together` exactly one for every key."""
-        if not isinstance(together, bool) and together not in (0, 1):
+        if not isinstance(together, bool) and together not in (0, 1):  # type: ignore[unreachable]
             reject_call("`tick` takes no number of seconds: call it once for each")
         last = max(self.phases.values(), default=0)
         left = {
