@@ -43,8 +43,7 @@ def command(
 
     `quorate check SPEC --without NAME` shows the counterexample for an assumption.
     """
-    from checker.cli.output import Destination
-    from checker.cli.streams import reports, wants_colour, width_of
+    from checker.cli.output import echo, terminal_style
     from checker.cli.watch import watching
     from checker.library.constants import instantiate
     from checker.library.discovery import find
@@ -66,11 +65,5 @@ def command(
             stopped=watch.stopped,
             others=None if ray is None else make_parallel_checker(spec, constants, limits, watch.stopped),
         )
-    stream = reports()
-    text = (
-        render(table, given=constants, width=width_of(stream), colour=wants_colour(stream))
-        if form == "text"
-        else render_json(table)
-    )
-    Destination().echo(text)
+    echo(render(table, given=constants, **terminal_style()) if form == "text" else render_json(table))
     ctx.exit(table.exit_code)

@@ -18,10 +18,10 @@ def run(
     engine: Literal["auto", "python", "native", "asyncio"],
     workers: int | None,
     jobs: int | None,
-    ray: str | None = None,
+    ray: str | None,
 ) -> int:
     """Check the library. Return 0 if every result matches the manifest, 1 if one does not, and 3 if interrupted."""
-    from checker.cli.output import Destination
+    from checker.cli.output import echo
     from checker.cli.streams import reports, wants_colour
     from checker.cli.watch import watching
     from checker.report.library_table import line_of, total
@@ -29,7 +29,6 @@ def run(
     from checker.tools.parallel_map import on_cluster
     from checker.tools.whole_library import check_all
 
-    destination = Destination()
     colour = wants_colour(reports())
     started = time.monotonic()
     results = []
@@ -43,11 +42,13 @@ def run(
             stopped=watch.stopped,
         ):
             results.append(checked)
-            destination.echo(line_of(checked, colour=colour))
+            echo(line_of(checked, colour=colour))
         interrupted = watch.pressed
-    exit_code = 3 if interrupted else int(any(checked.difference for checked in results))
+    exit_code = 1 if any(checked.difference for checked in results) else 0
+    if interrupted:
+        exit_code = 3
     evidence = total(results, time.monotonic() - started, interrupted=interrupted)
-    destination.echo(f"{format_verdict_line(exit_code, evidence)}\n")
+    echo(f"{format_verdict_line(exit_code, evidence)}\n")
     return exit_code
 
 

@@ -215,10 +215,12 @@ def _following_plan(watch: Watch[Progress]) -> Iterator[Callable[[Result], None]
 
     A terminal gets the report so far. So that logs stay short, they get one line for each search.
     """
-    lines: dict[str, None] = {}
+    lines: list[str] = []
 
     def show(text: str) -> None:
-        is_new, lines[text] = text not in lines, None
+        is_new = text not in lines
+        if is_new:
+            lines.append(text)
         if watch.is_terminal:
             watch.pin("".join(lines))
         elif is_new:
@@ -236,9 +238,8 @@ def _following_plan(watch: Watch[Progress]) -> Iterator[Callable[[Result], None]
 
         show(f"{describe_pass(attempt)}\n")
 
-    is_shown = watch.is_terminal or bool(
-        process
-    )  # inside another program, stderr may share the report's stream
+    # Inside another program, standard error may share the report's stream.
+    is_shown = watch.is_terminal or bool(process)
     token = on_passes.set(show_further if is_shown else None)
     try:
         with owning_process(bool(process)):

@@ -32,10 +32,8 @@ def certify(folder: Path, names: tuple[str, ...], new_authority: bool, drop_old_
         click.echo(text, file=reports())
     elif drop_old_authority:
         authorities.drop_old_authority(folder, cluster.nodes)
-        click.echo(
-            "only the new authority is trusted: copy authority.pem to all machines of nodes and clients",
-            file=reports(),
-        )
+        text = "only the new authority is trusted: copy authority.pem to all machines of nodes and clients"
+        click.echo(text, file=reports())
     else:
         for name in local.select_nodes(cluster, names):
             click.echo(f"{name}: valid until {renew(folder, name):%Y-%m-%d}", file=reports())

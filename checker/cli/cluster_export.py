@@ -13,7 +13,6 @@ import click
 
 from checker.cli.streams import Command, reports
 
-STANDARD_OUTPUT = ("-", "/dev/stdout")
 NOUNS = {"entries": "key", "counters": "counter", "locks": "lock", "sessions": "session"}
 """The singular noun for the items of each table."""
 
@@ -35,6 +34,7 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
     The file has every acknowledged write. For a `store` it is a consistent snapshot, with locks and sessions.
     `quorate cluster init --from FILE` restores it into a new `store`. With - as FILE, it goes to standard output.
     """
+    from checker.cli.report_files import STANDARD_OUTPUT
     from impl.services.store.export_file import check_new, export_to
 
     if file in STANDARD_OUTPUT:

@@ -42,7 +42,7 @@ def command(
     from attrs import evolve
 
     from checker.checking.lowered_only import require_lowered
-    from checker.cli.output import Destination
+    from checker.cli.output import echo
     from checker.compiler.ir.passes.pipeline import optimise
     from checker.compiler.ir.printer import format_program
     from checker.engine.native.search_program import compile_for_search
@@ -58,7 +58,7 @@ def command(
             raise click.UsageError(
                 f"--show python requires a model with processes, and {declaration.name} has none"
             )
-        Destination().echo(lowering.source)
+        echo(lowering.source)
         return
     # Unlike a check, the IR includes the lemmas.
     shown = declaration if what == "ir" else declaration.without_lemmas()
@@ -74,7 +74,7 @@ def command(
         group = None if no_symmetry else group_of(declaration)[0]
         code = generate_code(program, group.sorts if group else ())
         text = code.text if what == "c" else format_summary(program.name, code)
-    Destination().echo(text if text.endswith("\n") else f"{text}\n")
+    echo(text if text.endswith("\n") else f"{text}\n")
 
 
 def format_summary(name: str, code: Generated) -> str:

@@ -10,8 +10,8 @@ import click
 from attrs import asdict
 
 from checker.cli.options import find_other_option
-from checker.cli.output import Destination
-from checker.cli.report_files import check_writable, write_file
+from checker.cli.output import echo
+from checker.cli.report_files import check_writable
 from checker.cli.streams import loaded, reports, wants_colour, width_of
 from checker.cli.watch import watching
 from checker.engine.declare import declare
@@ -90,10 +90,8 @@ def run(
         if form == "json"
         else render_text(result, width_of(stream), colour=wants_colour(stream))
     )
-    if output is None:
-        Destination().echo(text)
-    else:
-        write_file(output, text)
+    echo(text, output)
+    if output is not None:
         click.echo(f"{_format_verdict(result)}; the report is in {output}", err=True)
     return result.exit_code
 
@@ -182,6 +180,7 @@ def _list_notes(result: Conformance) -> list[str]:
 
 def render_json(result: Conformance) -> str:
     """Render the result as a JSON document."""
+    stopped = result.stopped
     return dump(
         {
             "schema": SCHEMA,
@@ -199,8 +198,8 @@ def render_json(result: Conformance) -> str:
             "omitted_fields": result.omitted_fields,
             "unreceived": result.unreceived,
             "vacuous": result.is_vacuous,
-            "stopped": result.stopped and {"code": result.stopped.code.value, "message": result.stopped},
-            "difference": result.difference and _encode_difference(result.difference),
+            "stopped": None if stopped is None else {"code": stopped.code.value, "message": stopped},
+            "difference": _encode_difference(result.difference) if result.difference else None,
         }
     )
 
@@ -213,5 +212,5 @@ def _encode_difference(difference: Difference) -> dict[str, Any]:
         "refused": difference.refused,
         "mismatches": [asdict(mismatch) for mismatch in difference.mismatches],
         "stack": difference.stack,
-        "trace": difference.trace and trace_data(difference.trace),
+        "trace": trace_data(difference.trace) if difference.trace else None,
     }

@@ -45,22 +45,19 @@ def run(
     *,
     name: str | None,
     answer: str | None,
-    hint: bool,
-    solution: bool,
-    start: str | None,
+    hint: bool = False,
+    solution: bool = False,
+    start: str | None = None,
     handout: str | None = None,
     verify: bool = False,
     explore: bool = False,
     page: str | None = None,
 ) -> int:
     """List, show or grade, depending on the arguments, and return the exit code."""
-    from checker.cli.output import Destination
-    from checker.cli.streams import reports, wants_colour, width_of
+    from checker.cli.output import echo, terminal_style
     from checker.teaching.exercise import course, find_exercise
     from checker.teaching.sheet import format_exercise, format_exercise_list
 
-    stream = reports()
-    style: dict[str, Any] = {"width": width_of(stream), "colour": wants_colour(stream)}
     modes = {"ANSWER": answer, "--start": start, "--handout": handout, "--verify": verify or None}
     chosen = [mode for mode, value in modes.items() if value is not None]
     if len(chosen) > 1 or (chosen and name is None):
@@ -71,7 +68,7 @@ def run(
     if (explore or page is not None) and (answer is None or exercise is None or exercise.kind != "lab"):
         raise click.UsageError("--explore and --page need a lab and an ANSWER")
     if exercise is None:
-        Destination().echo(format_exercise_list(course(), **style))
+        echo(format_exercise_list(course(), **terminal_style()))
         return 0
     if start is not None:
         _write_starter_file(exercise, Path(start))
@@ -82,15 +79,15 @@ def run(
     if verify:
         return _verify(exercise)
     if answer is None:
-        Destination().echo(format_exercise(exercise, hint=hint, solution=solution, **style))
+        echo(format_exercise(exercise, hint=hint, solution=solution, **terminal_style()))
         return 0
-    return _grade(exercise, answer, style, explore=explore, page=page)
+    return _grade(exercise, answer, explore=explore, page=page)
 
 
-def _grade(exercise: Exercise, answer: str, style: dict[str, Any], *, explore: bool, page: str | None) -> int:
+def _grade(exercise: Exercise, answer: str, *, explore: bool, page: str | None) -> int:
     from contextlib import ExitStack
 
-    from checker.cli.output import Destination
+    from checker.cli.output import echo, terminal_style
     from checker.cli.report_files import check_writable
     from checker.report.verdict_line import format_verdict_line
     from checker.teaching.grading import grade_answer
@@ -108,7 +105,7 @@ def _grade(exercise: Exercise, answer: str, style: dict[str, Any], *, explore: b
             grade, player = grade_answer(exercise, answer), None
         code, outcome = (0, "right") if grade.right else (1, "not yet right")
         verdict = format_verdict_line(code, f"the answer to {exercise.id} is {outcome}")
-        Destination().echo(f"{format_grade(grade, **style)}\n{verdict}\n")
+        echo(f"{format_grade(grade, **terminal_style())}\n{verdict}\n")
         if (explore or page is not None) and player is None and not grade.right:
             click.echo("there is no trace to explore: only a violation in a visible check has one", err=True)
         elif explore or page is not None:
@@ -139,9 +136,7 @@ def grade_command(name: str, program: str, *, explore: bool, page: str | None) -
             f"#!/bin/sh\ncd {shlex.quote(str(Path.cwd()))} && exec {shlex.join(words)}\n", "utf-8"
         )
         script.chmod(0o700)
-        return run(
-            name=name, answer=str(script), hint=False, solution=False, start=None, explore=explore, page=page
-        )
+        return run(name=name, answer=str(script), explore=explore, page=page)
 
 
 def _write_starter_file(exercise: Exercise, file: Path) -> None:
@@ -183,18 +178,18 @@ def _write_handout(exercise: Exercise, folder: Path) -> None:
 
 def _verify(exercise: Exercise) -> int:
     """Print each finding as soon as it is known, and return the exit code."""
-    from checker.cli.output import Destination
+    from checker.cli.output import echo
     from checker.report.verdict_line import format_verdict_line
     from checker.teaching.verification import verify_exercise
 
     results = []
     for finding in verify_exercise(exercise):
         status = "warning" if finding.is_warning else "ok" if finding.ok else "BAD"
-        Destination().echo(f"{status:7}  {finding.subject:10} {finding.text}\n")
+        echo(f"{status:7}  {finding.subject:10} {finding.text}\n")
         results.append(finding.ok)
     code = 0 if all(results) else 1
     verdict = format_verdict_line(
         code, f"{sum(results)} of {len(results)} answers are graded as they should be"
     )
-    Destination().echo(f"\n{verdict}\n")
+    echo(f"\n{verdict}\n")
     return code

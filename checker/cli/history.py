@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command, reports
+from checker.cli.streams import Command
 
 if TYPE_CHECKING:
     from checker.tools.history import Judgement
@@ -144,8 +144,8 @@ def check(
 
     Exit codes: 0 consistent, 1 not consistent, 2 error in the file or the arguments, 3 inconclusive.
     """
-    from checker.cli.output import Destination
-    from checker.cli.streams import wants_colour, width_of
+    from checker.cli.output import echo, terminal_style
+    from checker.cli.report_files import check_writable
     from checker.cli.watch import listening, read_in_time
     from checker.report.history import render, render_json
     from checker.tools.history import Budget, judge, read_history
@@ -153,7 +153,8 @@ def check(
     if picture is not None and not picture.endswith((".svg", ".html", ".htm")):
         raise click.UsageError(f"--picture {picture}: the name has to end in .svg or .html")
     start = time.monotonic()
-    Destination(picture=picture).prepare()
+    if picture is not None:
+        check_writable("--picture", picture)
     with listening() as watch:
         history = read_in_time(lambda: read_history(file), timeout, watch)
         result = judge(
@@ -169,11 +170,7 @@ def check(
     name = Path(file).name
     if picture is not None:
         _draw(result, name, picture)
-    stream = reports()
-    if form == "json":
-        Destination().echo(render_json(result, name))
-    else:
-        Destination().echo(render(result, name, width=width_of(stream), colour=wants_colour(stream)))
+    echo(render_json(result, name) if form == "json" else render(result, name, **terminal_style()))
     ctx.exit(result.exit_code)
 
 

@@ -71,7 +71,7 @@ class JournalReport:
 def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]:
     """Like `check_journals`, but return the report's text and the exit code."""
     report = check_journals(journals, spec)
-    return report.text, int(report.failure is not None)
+    return report.text, 0 if report.failure is None else 1
 
 
 def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalReport:
@@ -176,14 +176,14 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
                     "these nodes ran a node protocol, and this spec is not one",
                     instead="Validate against the spec that `[spec]` in their cluster.toml names.",
                 )
-        elif spec is not None and not issubclass(
-            spec, protocol_of(default := assemble(heading.service, config))
-        ):
-            raise CallError(
-                "journal/other-spec",
-                f"these nodes ran the service `{heading.service}`, which is built on another spec",
-                instead=f"Validate against {' or '.join(matching_specs(default))}.",
-            )
+        elif spec is not None:
+            base = _find_base_protocol(assemble(heading.service, config))
+            if not issubclass(spec, base):
+                raise CallError(
+                    "journal/other-spec",
+                    f"these nodes ran the service `{heading.service}`, which is built on another spec",
+                    instead=f"Validate against {' or '.join(_list_derived_specs(base))}.",
+                )
         parts = assemble(heading.service, config, spec)
         script = parts.script()
         logs[parts.node.me] = journal_reader.read(path, script)
@@ -208,18 +208,17 @@ def _format_gap(node: str, missing: range) -> str:
     return f"the journal of {node} lacks {lines}: those steps cannot be checked"
 
 
-def protocol_of(assembly: Any) -> type[Any]:
+def _find_base_protocol(assembly: Any) -> type[Any]:
     """Return the library protocol that a service is built on. Every variant that it can run is a subclass."""
     return assembly.runs or next(
         cls for cls in type(assembly.node.protocol).__mro__ if cls.__module__.startswith("quorate.specs.")
     )
 
 
-def matching_specs(assembly: Any) -> list[str]:
-    """Return the ids of the correct library specs that derive from the service's protocol."""
+def _list_derived_specs(base: type[Any]) -> list[str]:
+    """Return the ids of the correct library specs that derive from a protocol."""
     from checker.library.discovery import library
 
-    base = protocol_of(assembly)
     return [entry.id for entry in library()[0] if issubclass(entry.cls, base) and not entry.broken]
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from checker.cli.streams import Command, reports
+from checker.cli.streams import Command
 
 if TYPE_CHECKING:
     from checker.library.search import Match
@@ -21,21 +21,19 @@ if TYPE_CHECKING:
 @click.option(
     "--verbose", is_flag=True, help="Show the constants, properties and variants of every protocol."
 )
-def command(words: tuple[str, ...], verbose: bool, everything: bool = False) -> None:
+def command(words: tuple[str, ...], verbose: bool, everything: bool) -> None:
     """List the reference implementations, each of which is one file that is checked, proved and run.
 
     WORDs search the whole library and show details: `quorate list paxos`, or `quorate list locks`. Each WORD must be the start of a
     word in a spec's name, family or description. A matching protocol is shown with all its variants. If only variants
     match, only those are shown. If nothing matches, the exit code is 2.
     """
-    from checker.cli.output import Destination
-    from checker.cli.streams import wants_colour, width_of
+    from checker.cli.output import echo, terminal_style
     from checker.library.discovery import library
     from checker.library.search import matches, no_match_error
 
-    stream = reports()
     if not (everything or verbose or any(words)):
-        Destination().echo(_render_references(width_of(stream), wants_colour(stream)))
+        echo(_render_references(**terminal_style()))
         return
     entries, broken = library()
     selected = matches(entries, words)
@@ -43,7 +41,7 @@ def command(words: tuple[str, ...], verbose: bool, everything: bool = False) -> 
         raise broken[0].error if broken else no_match_error(entries, words)
     selected.sort(key=lambda match: (match.entry.family, not match.entry.is_simple))
     render = _render_details if verbose or any(words) else _render_overview
-    Destination().echo(render(selected, width_of(stream), wants_colour(stream)))
+    echo(render(selected, **terminal_style()))
     if broken:
         raise broken[0].error
 

@@ -53,8 +53,7 @@ def command(
     A single SPEC is shown next to its variants, so the table shows which mistake violates which property.
     --timeout applies to each spec separately. The exit code is 1 if any spec violates a property.
     """
-    from checker.cli.output import Destination
-    from checker.cli.streams import reports, wants_colour, width_of
+    from checker.cli.output import echo, terminal_style
     from checker.cli.watch import watching
     from checker.library.discovery import find, with_variants
     from checker.report.comparison import render, render_json
@@ -72,13 +71,10 @@ def command(
             stopped=watch.stopped,
         )
     code = exit_code(comparison, strict=strict, strict_bounds=strict_bounds)
-    stream = reports()
-    text = (
-        render(comparison, code, given=constants, width=width_of(stream), colour=wants_colour(stream))
-        if form == "text"
-        else render_json(comparison, code)
-    )
-    Destination().echo(text)
+    if form == "text":
+        echo(render(comparison, code, given=constants, **terminal_style()))
+    else:
+        echo(render_json(comparison, code))
     ctx.exit(code)
 
 

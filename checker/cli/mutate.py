@@ -122,7 +122,8 @@ def _make_progress_callback() -> Any:
 
     def show(mutant: Any, number: int, total: int) -> None:
         nonlocal survivors
-        survivors += bool(mutant.survives)
+        if mutant.survives:
+            survivors += 1
         click.echo(f"\r{number} of {total}, {survivors} survive", nl=False, err=True)
 
     return show

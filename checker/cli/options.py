@@ -27,10 +27,10 @@ class Finite(click.FloatRange):
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
         """Parse and validate the number."""
         number = float(super().convert(value, param, ctx))
-        if number > LARGEST and math.isfinite(number):
-            self.fail(f"`{value}` is more than {LARGEST:g}; omit the option to use its default", param, ctx)
         if not math.isfinite(number):
             self.fail(f"`{value}` is not a finite number; omit the option to use its default", param, ctx)
+        if number > LARGEST:
+            self.fail(f"`{value}` is more than {LARGEST:g}; omit the option to use its default", param, ctx)
         return number
 
 
@@ -159,7 +159,7 @@ workers: Callable[[F], F] = click.option(
 )
 
 
-def _split(formats: Collection[str], given: tuple[str, ...]) -> tuple[tuple[str, str], ...]:
+def _parse_reports(formats: Collection[str], given: tuple[str, ...]) -> tuple[tuple[str, str], ...]:
     """Parse each FORMAT=FILE into a pair."""
     pairs = []
     for text in given:
@@ -173,7 +173,7 @@ def _split(formats: Collection[str], given: tuple[str, ...]) -> tuple[tuple[str,
     return tuple(pairs)
 
 
-def _form(formats: Collection[str]) -> Callable[[F], F]:
+def _format_option(formats: Collection[str]) -> Callable[[F], F]:
     return click.option(
         "--format",
         "form",
@@ -184,42 +184,35 @@ def _form(formats: Collection[str]) -> Callable[[F], F]:
     )
 
 
-_output: Callable[[F], F] = click.option(
-    "--output",
-    type=click.Path(dir_okay=False),
-    metavar="FILE",
-    help="Write the report to a file instead of standard output.",
-)
-
-
-def _reports(formats: Collection[str]) -> Callable[[F], F]:
-    return click.option(
+def _report_options(formats: Collection[str]) -> Callable[[F], F]:
+    """Declare `--format`, `--output` and `--report`. `checker.cli.report_files` writes the reports."""
+    output = click.option(
+        "--output",
+        type=click.Path(dir_okay=False),
+        metavar="FILE",
+        help="Write the report to a file instead of standard output.",
+    )
+    reports = click.option(
         "--report",
         "reports",
-        callback=lambda _ctx, _param, given: _split(formats, given),
+        callback=lambda _ctx, _param, given: _parse_reports(formats, given),
         multiple=True,
         metavar="FORMAT=FILE",
         help="Write an additional report to FILE, for example sarif=checks.sarif. May be repeated.",
     )
+    return lambda command: _format_option(formats)(output(reports(command)))
 
 
-def report(command: F) -> F:
-    """Add `--format`, `--output` and `--report` to a command. `checker.cli.report_files` writes the reports."""
-    return _form(FORMATS)(_output(_reports(FORMATS)(command)))
-
-
-def report_of_runs(command: F) -> F:
-    """Add the report options to a command that finds traces, including the formats `mermaid` and `svg`."""
-    return _form(RUN_FORMATS)(_output(_reports(RUN_FORMATS)(command)))
-
+report: Callable[[F], F] = _report_options(FORMATS)
+report_of_runs: Callable[[F], F] = _report_options(RUN_FORMATS)
+"""The report options of a command that finds traces, including the formats `mermaid` and `svg`."""
 
 ray: Callable[[F], F] = click.option(
     "--ray",
     metavar="ADDRESS",
     help="Use the machines of a Ray cluster, for example 10.0.0.1:6379. `local` starts Ray on this machine.",
 )
-
-plain_form: Callable[[F], F] = _form(["text", "json"])
+plain_form: Callable[[F], F] = _format_option(["text", "json"])
 
 trace: Callable[[F], F] = option_with_alias(
     "--save-trace",

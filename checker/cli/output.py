@@ -1,11 +1,11 @@
-"""Writes the reports of `check`, `simulate` and `prove` to standard output or to files."""
+"""Writes the reports of commands to standard output or to files."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypedDict
 
 import click
 from attrs import frozen
@@ -19,9 +19,28 @@ from checker.library.discovery import on_command_line
 if TYPE_CHECKING:
     from checker.report.checks import Checked, CheckReport, SpecOutcome
     from checker.result.result import Result
-    from checker.result.trace import Trace
 
 _COLOURS = {0: "green", 3: "yellow"}
+
+
+class TextStyle(TypedDict):
+    """The keyword arguments that fit a text report to a stream."""
+
+    width: int
+    colour: bool
+
+
+def terminal_style() -> TextStyle:
+    """Return the width of standard output, and whether it shows colours."""
+    return {"width": width_of(reports()), "colour": wants_colour(reports())}
+
+
+def echo(text: str, file: str | None = None) -> None:
+    """Write text to a file, or else to standard output, which is reserved for reports."""
+    if file is None:
+        write_report(text, colour=wants_colour(reports()))
+    else:
+        write_file(file, text)
 
 
 @frozen
@@ -36,7 +55,6 @@ class Destination:
     output: str | None = None
     trace_file: str | None = None
     witnesses: bool = False
-    picture: str | None = None
     strict: bool = False
     strict_bounds: bool = False
     reports: tuple[tuple[str, str], ...] = ()
@@ -50,9 +68,8 @@ class Destination:
     def prepare(self) -> None:
         """Raise CallError if an output file is not writable, so that this is known before a long search."""
         self.files.prepare()
-        for option, file in (("--save-trace", self.trace_file), ("--picture", self.picture)):
-            if file is not None:
-                check_writable(option, file)
+        if self.trace_file is not None:
+            check_writable("--save-trace", self.trace_file)
 
     def write(self, result: Result, started: float | None = None, arguments: tuple[str, ...] = ()) -> int:
         """Write the whole report of one result, and return the exit code."""
@@ -63,13 +80,16 @@ class Destination:
         from checker.report.checks import Checked
 
         if self._prints_text:
-            width, colour = self._terminal_settings()
-            self.echo(self._report([outcome]).text_of(outcome, width, colour=colour, is_alone=is_alone))
+            echo(self._report([outcome]).text_of(outcome, is_alone=is_alone, **terminal_style()))
         if isinstance(outcome, Checked):
             if self.trace_file is not None:
                 self._write_trace(outcome.result, self.trace_file)
             if outcome.exit_code != outcome.result.exit_code:
-                click.echo(f"{escape(outcome.spec)}: {explain_strict_exit(outcome.exit_code)}", err=True)
+                click.echo(
+                    f"{escape(outcome.spec)}: everything holds, but the exit code is {outcome.exit_code}: "
+                    "--strict rejects warnings, and --strict-bounds rejects reached bounds",
+                    err=True,
+                )
         return outcome
 
     def finish(self, outcomes: Sequence[SpecOutcome]) -> int:
@@ -80,12 +100,13 @@ class Destination:
         if self._prints_text:
             self.files.write_others(report)
             coloured = click.style(report.verdict_line, fg=_COLOURS.get(exit_code(outcomes), "red"))
-            self.echo(f"{coloured if self._terminal_settings()[1] else report.verdict_line}\n")
+            echo(f"{coloured if wants_colour(reports()) else report.verdict_line}\n")
         elif self.form == "text":
             self.files.write(report, report.verdict_line)
         else:
             first = outcomes[0]
-            self.files.write(report, headline(outcomes) if outcomes[1:] else f"{first.spec}: {first.verdict}")
+            summary = headline(outcomes) if len(outcomes) > 1 else f"{first.spec}: {first.verdict}"
+            self.files.write(report, summary)
         return exit_code(outcomes)
 
     @property
@@ -110,21 +131,6 @@ class Destination:
         code = exit_code(result, strict=self.strict, strict_bounds=self.strict_bounds)
         return Checked(result, code, None if started is None else time.monotonic() - started, arguments)
 
-    def echo(self, text: str) -> None:
-        """Print to standard output, which is reserved for reports."""
-        write_report(text, colour=self._terminal_settings()[1])
-
-    def echo_trace(self, trace: Trace, title: str) -> None:
-        """Print a trace on its own."""
-        from checker.report.text import render_trace
-
-        width, colour = self._terminal_settings()
-        self.echo(render_trace(trace, title=title, width=width, colour=colour))
-
-    def _terminal_settings(self) -> tuple[int, bool]:
-        stream = reports()
-        return width_of(stream), wants_colour(stream)
-
     def _write_trace(self, result: Result, file: str) -> None:
         shown = [*result.violated, *(result.properties if self.witnesses else ())]
         traced = [prop for prop in shown if prop.trace is not None]
@@ -143,11 +149,6 @@ class Destination:
         write_file(file, render_trace(result, traced[0]))
         relation = "counterexample to" if result.violated else "witness of"
         click.echo(f"the {relation} {traced[0].name} is in {file}", err=True)
-
-
-def explain_strict_exit(code: int) -> str:
-    """Explain why the exit code is not 0 although every property holds."""
-    return f"everything holds, but the exit code is {code}: --strict rejects warnings, and --strict-bounds rejects reached bounds"
 
 
 def prepare_folder(option: str, folder: str) -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command, reports
+from checker.cli.streams import Command
 
 if TYPE_CHECKING:
     from checker.frontend.declared import Declaration
@@ -51,9 +51,8 @@ def command(
     file unless -c overrides them. The exit code is 0 if the trace is a behaviour of the spec, and 1 if it is
     not.
     """
-    from checker.cli.output import Destination
-    from checker.cli.report_files import check_writable, write_file
-    from checker.cli.streams import wants_colour, width_of
+    from checker.cli.output import echo, terminal_style
+    from checker.cli.report_files import check_writable
     from checker.engine.declare import declare
     from checker.library.constants import instantiate_recorded
     from checker.library.discovery import find
@@ -72,16 +71,11 @@ def command(
     declaration = result.declaration
     assert declaration is not None
     shown = _build_trace(declaration, result) if show and form == "text" and result.behaviour else None
-    stream = reports()
-    report = render(result, shown, width=width_of(stream), colour=wants_colour(stream))
+    report = render(result, shown, **terminal_style())
     if form == "text":
-        Destination().echo(report)
+        echo(report)
     else:
-        drawing = _draw_diagram(declaration, result, form)
-        if output is None:
-            Destination().echo(drawing)
-        else:
-            write_file(output, drawing)
+        echo(_draw_diagram(declaration, result, form), output)
         click.echo(report, err=True, nl=False)
     ctx.exit(0 if result else 1)
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 from attrs import frozen
@@ -51,16 +51,16 @@ class ReportFiles:
     def write(self, report: Report, summary: str) -> None:
         """Write the report in every format; `summary` goes to standard error if the main report goes to a file."""
         if self.output is None:
-            self.write_main(report)
+            self._write_main(report)
         else:
             write_file(self.output, RUN_FORMATS[self.form](report))
         self.write_others(report)
         if self.output is not None:
             click.echo(f"{summary}; the report is in {self.output}", err=True)
 
-    def write_main(self, report: Report) -> None:
+    def _write_main(self, report: Report) -> None:
         """Write the report in the format of --format to standard output, fitting text to the terminal."""
-        stream: IO[Any] | None = stream_of_reports()
+        stream = stream_of_reports()
         colour = wants_colour(stream)
         text = (
             report.text(width_of(stream), colour=colour)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command, reports
+from checker.cli.streams import Command
 
 if TYPE_CHECKING:
     from checker.frontend.declared import Action, Declaration, Refinement, Temporal
@@ -36,9 +36,8 @@ MAX_EXPORTED_STATES = 100_000
 )
 def command(*, spec: str, constants: tuple[str, ...], graph: str | None, max_states: int | None) -> None:
     """Show the constants of SPEC with their bounds, its state, its actions, its properties, its proof and its variants."""
-    from checker.cli.output import Destination
+    from checker.cli.output import echo, terminal_style
     from checker.cli.report_files import check_writable
-    from checker.cli.streams import wants_colour, width_of
     from checker.engine.declare import declare
     from checker.lang.model import identify
     from checker.library.constants import instantiate
@@ -58,15 +57,8 @@ def command(*, spec: str, constants: tuple[str, ...], graph: str | None, max_sta
     if graph is not None:
         write_graph(declaration, graph, max_states)
         return
-    stream = reports()
-    text = render_sections(
-        identify(cls),
-        declaration.doc,
-        [*build_sections(declaration), *_list_companions(spec, cls)],
-        width=width_of(stream),
-        colour=wants_colour(stream),
-    )
-    Destination().echo(text)
+    sections = [*build_sections(declaration), *_list_companions(spec, cls)]
+    echo(render_sections(identify(cls), declaration.doc, sections, **terminal_style()))
 
 
 def _list_companions(spec: str, cls: type[Any]) -> list[Section]:

@@ -152,13 +152,17 @@ def _reject_conflicts(
 
 def _write_with_behaviour(destination: Destination, result: Result, behaviour: Trace, seed: int) -> int:
     """Write the output of --show, either a diagram or a report with the behaviour. Return the exit code."""
+    from checker.cli.output import echo, terminal_style
+    from checker.report.sequence import Run, mermaid, picture
+    from checker.report.text import render_trace
+
     title = f"the first behaviour of seed {seed}"
     if destination.form in DIAGRAM_FORMATS:
-        _draw(behaviour, f"{result.spec}: {title}", destination.form, destination.output)
+        draw = mermaid if destination.form == "mermaid" else picture
+        echo(draw(Run(f"{result.spec}: {title}", behaviour)), destination.output)
         return result.exit_code
     outcome = destination.add(destination.with_exit_code(result))
-    destination.echo_trace(behaviour, title)
-    destination.echo("\n")
+    echo(render_trace(behaviour, title=title, **terminal_style()) + "\n")
     return destination.finish([outcome])
 
 
@@ -173,19 +177,6 @@ def _simulate_with_ray(address: str, spec: str, constants: tuple[str, ...], remo
         deadline = None if timeout is None else time.time() + timeout
         request = SimulationRequest(spec, constants, remote, deadline)
         return simulate_on_cluster(request, watch.sink, watch.stopped)
-
-
-def _draw(trace: Trace, title: str, form: str, output: str | None) -> None:
-    """Write a behaviour as a sequence diagram."""
-    from checker.cli.output import Destination
-    from checker.cli.report_files import write_file
-    from checker.report.sequence import Run, mermaid, picture
-
-    drawing = (mermaid if form == "mermaid" else picture)(Run(title, trace))
-    if output is None:
-        Destination().echo(drawing)
-    else:
-        write_file(output, drawing)
 
 
 def first_behaviour(model: Model[Any], depth: int, seed: int, *, is_tabulated: bool = False) -> Trace:

@@ -206,7 +206,9 @@ class Target(NamedTuple):
                 return RunVerdict(problem)
             if not run.finished:
                 return RunVerdict(gap=UNFINISHED)
-            return RunVerdict(gap=(UNDECIDED if problem else UNANSWERED) if code else None)
+            if code == 0:
+                return RunVerdict()
+            return RunVerdict(gap=UNDECIDED if problem else UNANSWERED)
         idle = IDLE if run.notes.is_idle() else None
         if not self.invariants:
             return RunVerdict(gap=idle)
@@ -356,18 +358,15 @@ def _format_number(value: float) -> str:
 
 def _format_options(faults: Faults, defaults: Faults) -> str:
     """Return the command-line options that reproduce these fault limits."""
-    from attrs import fields
+    from attrs import asdict
 
-    names = [
-        field.name
-        for field in fields(type(faults))
-        if getattr(faults, field.name) != getattr(defaults, field.name)
-    ]
-    return "".join(
-        f" --{name.replace('_', '-')}"
-        + ("" if name == "fifo" else f" {_format_number(getattr(faults, name))}")
-        for name in names
-    )
+    words = []
+    for name, value in asdict(faults).items():
+        if value != getattr(defaults, name):
+            words.append(f"--{name.replace('_', '-')}")
+            if name != "fifo":
+                words.append(_format_number(value))
+    return "".join(f" {word}" for word in words)
 
 
 def _format_failure(

@@ -76,7 +76,7 @@ def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
         if not response.is_success:
             finish(response)
         keys, more = response.json()["keys"], response.json()["more"]
-        after = [*keys][-1] if keys else after
+        after = next(reversed(keys), after)
         if form == "json":
             entries += [{"key": key, "revision": revision} for key, revision in keys.items()]
             continue

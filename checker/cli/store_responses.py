@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import click
 
@@ -47,6 +47,12 @@ def call_store(
     services: tuple[str, ...] = ("store",),
 ) -> httpx.Response:
     """Send a request to the store. Exit with code 3 if no node responds."""
+    with exit_if_unanswered(), open_store(folder, node, services) as store:
+        return send(store)
+
+
+def open_store(folder: Path, node: str | None, services: tuple[str, ...]) -> StoreClient:
+    """Return a client. Raises CallError unless the cluster has the node, and runs one of the services."""
     from impl.cluster import local, settings
     from impl.services.store.client import StoreClient
 
@@ -54,8 +60,7 @@ def call_store(
     require_service(cluster.service, *services)
     if node is not None:
         local.select_nodes(cluster, [node])
-    with exit_if_unanswered(), StoreClient(folder, node=node) as store:
-        return send(store)
+    return StoreClient(folder, node=node)
 
 
 def require_service(service: str, *services: str) -> None:
@@ -108,7 +113,7 @@ def describe_missing_key(response: httpx.Response, key: str) -> str | None:
     return f"there is no `{quote_name(key)}`" if is_missing else None
 
 
-def finish(response: httpx.Response, text: str | None = None) -> None:
+def finish(response: httpx.Response, text: str | None = None) -> NoReturn:
     """Print the response and exit with the matching code."""
     message = format_response(response) if text is None else text
     click.echo(message, file=reports() if response.is_success else None, err=not response.is_success)
@@ -117,9 +122,8 @@ def finish(response: httpx.Response, text: str | None = None) -> None:
     not_released = response.is_success and response.json() == {"released": False}
     if not_released:
         click.echo("This token does not hold the lock: the lease expired or was already released.", err=True)
-    click.get_current_context().exit(
-        2 if is_invalid_request(response) else 1 if not_released or not response.is_success else 0
-    )
+    code = 0 if response.is_success and not not_released else 1
+    click.get_current_context().exit(2 if is_invalid_request(response) else code)
 
 
 def is_invalid_request(response: httpx.Response) -> bool:

@@ -114,7 +114,6 @@ def _print_result(response: httpx.Response) -> None:
     """Print the values that were read and the outcome of the transaction."""
     if response.status_code not in {200, 412}:
         finish(response)
-        return
     content = response.json()
     for key, entry in content["entries"].items():
         description = "missing" if entry is None else f"revision {entry['revision']}  {_format_value(entry)}"

@@ -13,7 +13,7 @@ from checker.cli.arguments import HyphenArgumentsCommand
 from checker.cli.cluster import folder
 from checker.cli.options import plain_form
 from checker.cli.quoting import quote_name
-from checker.cli.store_responses import exit_if_unanswered, node_option, require_service
+from checker.cli.store_responses import exit_if_unanswered, node_option, open_store
 from checker.cli.streams import reports
 
 
@@ -44,19 +44,13 @@ def watch(
     Without --after, only new changes are printed. To resume without missing a change, pass the last printed
     revision to --after. With --format json, each line holds one revision and all of its changes.
     """
-    from impl.cluster import local, settings
-    from impl.services.store.client import StoreClient
     from impl.services.store.watch_client import Forgotten, Refused, Watching
 
     if (key is None) is (prefix is None):
         raise click.UsageError("specify either KEY or --prefix TEXT")
-    cluster = settings.read(folder)
-    require_service(cluster.service, "store")
-    if node is not None:
-        local.select_nodes(cluster, [node])
     text = key if key is not None else prefix or ""
     try:
-        with StoreClient(folder, node=node) as store:
+        with open_store(folder, node, ("store",)) as store:
             stream = Watching(store, text, prefix=key is None, after=after)
             with exit_if_unanswered(lambda _: _resume_hint(stream.revision)):
                 for line in islice(stream, count):

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command, reports, wants_colour, width_of
+from checker.cli.streams import Command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -90,7 +90,7 @@ def command(
     Exit codes: 0 such a behaviour exists; 1 none exists, or it violates a property; 3 inconclusive.
     """
     from checker.cli.journals import is_journal
-    from checker.cli.output import Destination
+    from checker.cli.output import Destination, echo
     from checker.cli.watch import listening, read_in_time, watching
     from checker.engine.search.budget import Budget, Meter
     from checker.library.constants import instantiate
@@ -102,8 +102,7 @@ def command(
     from checker.tools.validate.outcome import combine_exit_codes
     from checker.tools.validate.validator import ValidationRequest, validate
 
-    destination = Destination(trace_file=trace_file)
-    destination.prepare()
+    Destination(trace_file=trace_file).prepare()
     has_journals = mapping is None and any(map(is_journal, logs))
     cls = find_class(spec) if has_journals else find(spec)
     _reject_conflicts(ctx.params, has_journals=has_journals)
@@ -135,25 +134,25 @@ def command(
         if trace_file is not None:
             _save_trace(result, trace_file)
         text, code = _format_result(result, form), result.exit_code
-    destination.echo(text)
+    echo(text)
     ctx.exit(code)
 
 
 def _format_result(result: Validation, form: str) -> str:
+    from checker.cli.output import terminal_style
     from checker.report.validation import render, render_json
 
-    if form == "json":
-        return render_json(result)
-    return render(result, width=width_of(reports()), colour=wants_colour(reports()))
+    return render_json(result) if form == "json" else render(result, **terminal_style())
 
 
 def _format_batch(cls: type[Model[Any]], entries: Sequence[BatchEntry], form: str) -> str:
+    from checker.cli.output import terminal_style
     from checker.lang.model import identify
     from checker.report.validation import render_batch, render_batch_json
 
     if form == "json":
         return render_batch_json(identify(cls), entries)
-    return render_batch(identify(cls), entries, width=width_of(reports()), colour=wants_colour(reports()))
+    return render_batch(identify(cls), entries, **terminal_style())
 
 
 def _reject_conflicts(given: Mapping[str, Any], *, has_journals: bool) -> None:

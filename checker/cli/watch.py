@@ -57,13 +57,13 @@ class Watch(Generic[P]):
 
 def watching() -> AbstractContextManager[Watch[Progress]]:
     """Show progress and listen for Ctrl-C while a search runs."""
-    return _watching(partial(_live_line, describe), partial(_make_progress_logger, describe))
+    return _watching(partial(_live_line, describe), describe)
 
 
 @contextmanager
 def watching_proof() -> Iterator[Watch[ProofProgress]]:
     """Show the obligations and listen for Ctrl-C while a proof runs. Its first failure is printed at once."""
-    with _watching(_live_table, partial(_make_progress_logger, describe_proof)) as watch:
+    with _watching(_live_table, describe_proof) as watch:
         show, has_failed = watch.sink or (lambda _: None), False
 
         def show_with_failure(progress: ProofProgress) -> None:
@@ -78,13 +78,11 @@ def watching_proof() -> Iterator[Watch[ProofProgress]]:
 
 
 def _format_early_failure(failure: InductionFailure) -> str:
-    from checker.report.layout import lines_of, to_text
     from checker.report.proof import brief_failure_lines
+    from checker.report.text import render_lines
 
     width = shutil.get_terminal_size((100, 24)).columns
-    return to_text(
-        [lines_of(brief_failure_lines(failure, width, " (the proof goes on)"))], width, colour=False
-    )
+    return render_lines(brief_failure_lines(failure, width, " (the proof goes on)"), width=width)
 
 
 def describe_proof(progress: ProofProgress) -> str:
@@ -146,12 +144,13 @@ def read_in_time(read: Callable[[], R], timeout: float | None, watch: Watch[Any]
 @contextmanager
 def _watching(
     display: Callable[[], AbstractContextManager[Callable[[P], None]]],
-    in_log: Callable[[], Callable[[P], None]] | None = None,
+    format_progress: Callable[[P], str],
 ) -> Iterator[Watch[P]]:
+    """Show progress with `display` on a terminal, and otherwise log it with `format_progress`."""
     watch: Watch[P] = Watch()
     with _interruptible(watch):
         if sys.stderr is None or not sys.stderr.isatty():
-            watch.sink = in_log() if in_log is not None and sys.stderr is not None else None
+            watch.sink = None if sys.stderr is None else _make_progress_logger(format_progress)
             with _logging_early_results() as watch.pin:
                 yield watch
             return

@@ -25,11 +25,9 @@ def _join(names: Iterable[str]) -> str:
 
 def _false_lemmas(result: Result, proof: Proof) -> str | None:
     names = _join(prop.name for prop in result.violated if prop.kind == "lemma")
-    return (
-        f"{names}: a lemma that a reachable state violates proves nothing. Weaken it, or drop it."
-        if names
-        else None
-    )
+    if not names:
+        return None
+    return f"{names}: a lemma that a reachable state violates proves nothing. Weaken it, or drop it."
 
 
 def _missing_lemmas(result: Result, proof: Proof) -> str | None:
@@ -88,9 +86,8 @@ def _unreached(result: Result, proof: Proof) -> str | None:
 
 def _unknown(result: Result, proof: Proof) -> str | None:
     reached = {prop.name for prop in result.properties if prop.kind == "sometimes"}
-    reached |= {
-        failure.conjunct for failure in proof.failures if failure.is_simulated
-    }  # it has its own advice
+    # Simulated failures have their own advice.
+    reached |= {failure.conjunct for failure in proof.failures if failure.is_simulated}
     undecided = _join(
         each.conjunct
         for each in proof.obligations

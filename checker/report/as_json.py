@@ -166,7 +166,7 @@ def _encode_proof(proof: Proof) -> dict[str, Any]:
         "queries": proof.queries,
         "memory_mib": round(proof.memory_mib, 1),
         "emitted": proof.emitted,
-        "recheck": proof.recheck and asdict(proof.recheck),
+        "recheck": None if proof.recheck is None else asdict(proof.recheck),
         "any_size": list(proof.any_size),
         "any_bound": list(proof.any_bound),
         "provided": list(proof.provided),
@@ -234,8 +234,10 @@ def trace_data(trace: Trace) -> dict[str, Any]:
                 else [change_data(c) for c in changes(before.visible, step.visible)],
             }
         )
-        for key, items in (("story", step.story), ("stacks", step.stacks)):
-            steps[-1] |= {key: [*map(asdict, items)]} if items else {}
+        if step.story:
+            steps[-1]["story"] = [asdict(event) for event in step.story]
+        if step.stacks:
+            steps[-1]["stacks"] = [asdict(stack) for stack in step.stacks]
         before = step
     return {
         "kind": trace.kind,
@@ -246,7 +248,7 @@ def trace_data(trace: Trace) -> dict[str, Any]:
             for each in trace.fairness
         ],
         "beside": None if trace.beside is None else _encode_beside(trace.beside),
-        "decisive": trace.decisive and asdict(trace.decisive),
+        "decisive": None if trace.decisive is None else asdict(trace.decisive),
     }
 
 

@@ -12,22 +12,13 @@ from rich.text import Text
 from checker.frontend.display.show import show
 from checker.lang.errors import counted
 from checker.report.as_json import constants_data, dump
-from checker.report.cells import (
-    describe_pass,
-    encode_cell,
-    format_cell,
-    format_legend,
-    format_notes,
-    is_violated,
-    label_hint,
-)
+from checker.report.cells import build_table, describe_pass, encode_cell, is_violated, label_hint
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.limits import stop_code
+from checker.report.text import WIDTH
 from checker.report.trace import line, wrapped
 from checker.report.verdict_line import format_verdict_line
 from checker.result.assumptions import Audit, WithoutOne
-
-WIDTH = 100
 
 SCHEMA = "quorate.assumptions/1"
 
@@ -44,12 +35,11 @@ def render(audit: Audit, *, given: Sequence[str] = (), width: int = WIDTH, colou
     if audit.waived:
         waived = "; ".join(f"{without} ({name})" for name, without in audit.waived)
         parts += [lines_of(wrapped(f"not assumed in the first place: {waived}", width, 0))]
-    table, legend = _build_table(audit)
-    parts += [Text(), table, Text(), lines_of(wrapped(legend, width, 0, "dim"))]
+    models = (audit.as_it_is, *audit.rows)
     columns = [("as is", audit.as_it_is), *((str(number), row) for number, row in enumerate(audit.rows, 1))]
-    if notes := format_notes(columns, width):
-        parts += [Text(), lines_of(notes)]
-    failing = next((row for row in (audit.as_it_is, *audit.rows) if any(map(is_violated, row.cells))), None)
+    rows = [(name, [row.cells[index] for row in models]) for index, (name, _) in enumerate(audit.properties)]
+    parts += build_table(rows, columns, width)
+    failing = next((row for row in models if any(map(is_violated, row.cells))), None)
     if failing is not None:
         cell = next(cell for cell in failing.cells if is_violated(cell))
         constant_options = "".join(f" -c {quote(text)}" for text in given)
@@ -83,18 +73,6 @@ def _list_assumptions(audit: Audit) -> RenderableType:
     if not audit.rows:
         table.add_row("", "none is marked", "", "")
     return table
-
-
-def _build_table(audit: Audit) -> tuple[RenderableType, str]:
-    """Return the table of verdicts and its legend."""
-    numbers = [(str(number), False) for number, _ in enumerate(audit.rows, 1)]
-    table = table_of(("property", False), ("as is", False), *numbers, gap=2)
-    marks = []
-    for index, (name, _) in enumerate(audit.properties):
-        row = [format_cell(row.cells[index], row.caveats) for row in (audit.as_it_is, *audit.rows)]
-        table.add_row(Text(name), *row)
-        marks += row
-    return table, format_legend(marks)
 
 
 def render_json(audit: Audit) -> str:

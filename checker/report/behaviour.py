@@ -60,7 +60,7 @@ def violation_lines(
 
 
 def _add_stacks(prop: PropertyResult, reason: list[Line], width: int, *, verbose: bool) -> list[Line]:
-    """End a hang with the stack of each task, if that says more than the one line that the reason has for it."""
+    """Add the stack of each task to the reason for a hang, unless the reason's one line per task already covers it."""
     stacks = prop.trace.steps[-1].stacks if prop.trace else ()
     if prop.trace is None or not (prop.kind == "deadlock" or prop.trace.stops):
         return reason
@@ -147,8 +147,8 @@ def _merge_similar(fairness: Sequence[KeptAssumption]) -> list[tuple[str, str]]:
         count = alike[assumption.kind, assumption.how]
         title = assumption.assumption
         if assumption.kind and count >= MIN_MERGED:
-            all_ = "all " if count == of_kind[assumption.kind] else ""
-            among = "" if all_ else f" of {of_kind[assumption.kind]:,}"
-            title = f"{assumption.kind} for {all_}{count:,}{among} values"
+            total = of_kind[assumption.kind]
+            share = f"all {count:,}" if count == total else f"{count:,} of {total:,}"
+            title = f"{assumption.kind} for {share} values"
         rows[title, assumption.how] = None
     return list(rows)

@@ -51,16 +51,19 @@ def list_caveats(result: Result, *, verbose: bool = False) -> list[tuple[str, st
 
 def list_caveats_with_coverage(result: Result) -> list[tuple[str, str]]:
     """Return all caveats, for a format that has no tables."""
-    bounds = "; ".join(result.limits)
-    bounds = bounds and f"{bounds}. States beyond them were not explored."
-    scope = ("bounds reached", bounds), ("covered", describe_coverage(result))
-    return list_caveats(result) + [(label, text) for label, text in scope if text]
+    caveats = list_caveats(result)
+    if bounds := "; ".join(result.limits):
+        caveats.append(("bounds reached", f"{bounds}. States beyond them were not explored."))
+    if coverage := describe_coverage(result):
+        caveats.append(("covered", coverage))
+    return caveats
 
 
 def summarise_bounds(result: Result) -> list[tuple[str, str]]:
     """Return the bounds that a search has reached, in about one line."""
     bounds = result.bounds_reached
-    names = dict.fromkeys((len(bounds) > MAX_BOUNDS and bound.path) or bound.bound for bound in bounds)
+    is_abridged = len(bounds) > MAX_BOUNDS
+    names = dict.fromkeys(bound.path if is_abridged and bound.path else bound.bound for bound in bounds)
     return [("bounds reached", "; ".join(names))] if names else []
 
 

@@ -1,12 +1,14 @@
-"""The cell symbols, legend and warnings shared by the tables of `quorate assumptions` and `quorate matrix`."""
+"""The table of verdicts that `quorate assumptions` and `quorate matrix` share, with its legend and warnings."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from rich.console import RenderableType
 from rich.text import Text
 
 from checker.report.caveats import append_code
+from checker.report.layout import lines_of, table_of
 from checker.report.trace import Line, wrapped
 from checker.result.assumptions import WithoutOne
 from checker.result.cells import Cell
@@ -26,7 +28,27 @@ WARNING_MARK = "!"
 """The suffix on the table symbol of a property that holds in a model with warnings."""
 
 
-def format_legend(marks: Iterable[Text]) -> str:
+Column = tuple[str, WithoutOne | ComparedModel]
+"""The title of a column, and the model whose verdicts it shows."""
+
+
+def build_table(
+    rows: Iterable[tuple[str, Sequence[Cell | None]]], columns: Sequence[Column], width: int
+) -> list[RenderableType]:
+    """Return the table, its legend and its notes. A row has a property and its cell in each column, if any."""
+    table = table_of(("property", False), *((title, False) for title, _ in columns), gap=2)
+    marks = []
+    for name, cells in rows:
+        row = [_format_cell(cell, model.caveats) for cell, (_, model) in zip(cells, columns, strict=True)]
+        table.add_row(Text(name), *row)
+        marks += row
+    parts = [Text(), table, Text(), lines_of(wrapped(_format_legend(marks), width, 0, "dim"))]
+    if notes := _format_notes(columns, width):
+        parts += [Text(), lines_of(notes)]
+    return parts
+
+
+def _format_legend(marks: Iterable[Text]) -> str:
     """Return the legend for a table. Rare symbols are explained only if they occur."""
     symbols = [mark.plain for mark in marks]
     rare = {
@@ -36,14 +58,16 @@ def format_legend(marks: Iterable[Text]) -> str:
     return "   ".join([LEGEND, *(words for words, used in rare.items() if used)])
 
 
-def format_cell(cell: Cell, warnings: Sequence[str] = ()) -> Text:
+def _format_cell(cell: Cell | None, warnings: Sequence[str]) -> Text:
     """Return a cell's coloured symbol. `warnings` are the warnings of the cell's model."""
+    if cell is None:
+        return Text("·", "dim")
     if cell.holds and warnings:
         return Text(_choose_symbol(cell) + WARNING_MARK, "yellow")
     return Text(_choose_symbol(cell), _choose_style(cell))
 
 
-def format_notes(columns: Iterable[tuple[str, WithoutOne | ComparedModel]], width: int) -> list[Line]:
+def _format_notes(columns: Iterable[Column], width: int) -> list[Line]:
     """Format why each unfinished search ended, then each distinct warning with the columns that it applies to."""
     lines: list[Line] = []
     warnings: dict[str, list[str]] = {}

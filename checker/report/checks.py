@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve, frozen
 
 from checker.frontend.display.escaping import escape
-from checker.frontend.display.show import show
 from checker.lang.errors import Location, Problem, QuorateError, counted
 from checker.report import junit, text
 from checker.report.behaviour import size_of
@@ -207,13 +206,8 @@ def _error_finding(spec: str, problem: Problem) -> Finding:
     return Finding(spec, problem.code, "error", "not checked", problem.what, file, line, details)
 
 
-def _format_subject(result: Result) -> str:
-    constants = ", ".join(f"{name}={show(value)}" for name, value in result.constants)
-    return f"{result.spec} ({constants})" if constants else result.spec
-
-
 def _list_verdicts(result: Result) -> Iterator[Finding]:
-    subject = _format_subject(result)
+    subject = result.spec + junit.format_constants(result)
     for prop in result.properties:
         file, line = place(_locate(result, prop))
         message = prop.evidence or prop.doc or str(prop.verdict)
@@ -265,14 +259,15 @@ def _format_counterexample(prop: PropertyResult) -> str:
 def _list_caveats(checked: Checked) -> Iterator[Finding]:
     """Yield a finding for each caveat of a result, and an error if --strict or --strict-bounds rejects the pass."""
     result = checked.result
+    subject = result.spec + junit.format_constants(result)
     file, line = place(dict(result.places).get(""))
     if checked.exit_code != result.exit_code:
         why = "--strict or --strict-bounds rejects this pass because of a warning or a reached bound"
-        yield Finding(_format_subject(result), junit.STRICT, "error", "not accepted", why, file, line)
+        yield Finding(subject, junit.STRICT, "error", "not accepted", why, file, line)
     for label, message in list_caveats_with_coverage(result):
         level: Level = "warning" if label == "warning" else "note"
         about_run = (label, message) in cache_note(result)
-        yield Finding(_format_subject(result), label, level, label, message, file, line, about_run=about_run)
+        yield Finding(subject, label, level, label, message, file, line, about_run=about_run)
 
 
 def headline(outcomes: Sequence[SpecOutcome], *, with_names: bool = True) -> str:

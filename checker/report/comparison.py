@@ -12,22 +12,13 @@ from rich.text import Text
 from checker.frontend.display.show import show
 from checker.lang.errors import counted
 from checker.report.as_json import constants_data, dump
-from checker.report.cells import (
-    describe_pass,
-    encode_cell,
-    format_cell,
-    format_legend,
-    format_notes,
-    is_violated,
-    label_hint,
-)
-from checker.report.layout import lines_of, table_of, to_text
+from checker.report.cells import build_table, describe_pass, encode_cell, is_violated, label_hint
+from checker.report.layout import lines_of, to_text
 from checker.report.limits import stop_code
+from checker.report.text import WIDTH
 from checker.report.trace import line, wrapped
 from checker.report.verdict_line import format_verdict_line
 from checker.result.comparison import ComparedModel, Comparison
-
-WIDTH = 100
 
 SCHEMA = "quorate.comparison/1"
 
@@ -50,11 +41,9 @@ def render(
         constants = "".join(f"  {name}={show(value)}" for name, value in model.constants)
         parts += [lines_of(wrapped(f"{number}  {model.spec}{constants}", width, 0, "bold", hang=3))]
         parts += [lines_of(wrapped(model.words, width, 3, hang=0))]
-    table, legend = _build_table(comparison)
-    parts += [Text(), table, Text(), lines_of(wrapped(legend, width, 0, "dim"))]
     columns = [(str(number), model) for number, model in enumerate(comparison.models, 1)]
-    if notes := format_notes(columns, width):
-        parts += [Text(), lines_of(notes)]
+    rows = [(name, [model.cell(name) for model in comparison.models]) for name in comparison.properties]
+    parts += build_table(rows, columns, width)
     failing = next(((m, c) for m in comparison.models for c in m.cells if is_violated(c)), None)
     if failing is not None:
         model, cell = failing
@@ -85,25 +74,12 @@ def _has_constant(model: ComparedModel, assignment: str) -> bool:
     return assignment.partition("=")[0].strip() in dict(model.constants)
 
 
-def _build_table(comparison: Comparison) -> tuple[RenderableType, str]:
-    """Return the table of verdicts and its legend."""
-    numbers = [(str(number), False) for number, _ in enumerate(comparison.models, 1)]
-    table = table_of(("property", False), *numbers, gap=2)
-    marks = []
-    for name in comparison.properties:
-        cells = [(model.cell(name), model.caveats) for model in comparison.models]
-        row = [Text("·", "dim") if cell is None else format_cell(cell, caveats) for cell, caveats in cells]
-        table.add_row(Text(name), *row)
-        marks += row
-    return table, format_legend(marks)
-
-
-def render_json(comparison: Comparison, exit_code: int | None = None) -> str:
-    """Format the table as JSON. `exit_code` overrides the comparison's own, for --strict and --strict-bounds."""
+def render_json(comparison: Comparison, exit_code: int) -> str:
+    """Format the table as JSON. `exit_code` is the command's, after --strict and --strict-bounds."""
     return dump(
         {
             "schema": SCHEMA,
-            "exit_code": comparison.exit_code if exit_code is None else exit_code,
+            "exit_code": exit_code,
             "properties": comparison.properties,
             "models": [_encode_model(model) for model in comparison.models],
         }

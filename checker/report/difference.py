@@ -108,15 +108,13 @@ def _format_scope(diff: Difference, width: int, *, verbose: bool) -> list[Line]:
     edits["changed"] += [f"{name}: {show(old)} → {show(new)}" for name, old, new in diff.other_constants]
     edits["renamed"] = [f"{old} → {new}" for old, new in diff.renames]
     text = "; ".join(f"{kind}: {', '.join(names)}" for kind, names in edits.items() if names)
-    text = (
-        text
-        or f"changed: {'nothing that affects a step' if diff.same_steps else 'code or values outside the methods'}"
-    )
-    constants = " ".join(f"{name}={show(value)}" for name, value in diff.constants) or "none"
-    texts = [
-        text,
-        *([f"constants: {constants}"] if verbose or not (_list_covered(diff) or diff.same_steps) else []),
-    ]
+    if not text:
+        what = "nothing that affects a step" if diff.same_steps else "code or values outside the methods"
+        text = f"changed: {what}"
+    texts = [text]
+    if verbose or not (_list_covered(diff) or diff.same_steps):
+        constants = " ".join(f"{name}={show(value)}" for name, value in diff.constants)
+        texts.append(f"constants: {constants or 'none'}")
     texts += [f"only the {version} version has the constant {name}" for name, version in diff.given_to_one]
     title = wrapped(
         f"{diff.old} -> {diff.new}" + (f": {format_headline(diff)}" if verbose else ""), width, 0, "bold"
@@ -372,9 +370,9 @@ def render_counterexample(prop: ComparedProperty, diff: Difference, width: int =
 
 
 def _select_violation(prop: ComparedProperty) -> PropertyResult | None:
-    result = (
-        prop.confirmation.violation if prop.confirmation else prop.new if prop.mixed is None else prop.mixed
-    )
+    result = prop.new if prop.mixed is None else prop.mixed
+    if prop.confirmation is not None:
+        result = prop.confirmation.violation
     if result is None or result.trace is None:
         return result
     return attrs.evolve(result, trace=attrs.evolve(result.trace, shows_timers=True))
@@ -404,7 +402,7 @@ def _format_counterexamples(diff: Difference, width: int, *, verbose: bool) -> I
         if mark and result.trace and result.trace.decisive and result.trace.decisive.step == step:
             mark = None  # the trace says so already, and what the old version does instead
         if shown:
-            yield (line())
+            yield line()
         yield from (
             *_format_title(prop, diff, width),
             *violation_lines(result, width, verbose=verbose, mark=mark),

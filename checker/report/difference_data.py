@@ -27,14 +27,14 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "constants": constants_data(diff.constants),
             "given_to_one": dict(diff.given_to_one),
             "methods": [
-                {"name": item.name, "change": item.where, "detail": item.detail or None, "file": item.at and item.at.file, "line": item.at and item.at.line}
+                {"name": item.name, "change": item.where, "detail": item.detail or None, "file": item.at.file if item.at else None, "line": item.at.line if item.at else None}
                 for item in diff.methods
             ],
             "renames": dict(diff.renames),
             "same_steps": diff.same_steps,
             "open": list(diff.open),
             "next": [["quorate", *point.command] for point in diff.open_points],
-            "safety": diff.safety and diff.safety.value,
+            "safety": diff.safety.value if diff.safety else None,
             "proved": list(diff.proved),
             "larger_bounds": larger_data(diff.attempts),
             "observed_by": list(diff.observed_by),
@@ -85,7 +85,7 @@ def _encode_property(prop: ComparedProperty, diff: Difference) -> dict[str, Any]
         "name": prop.name,
         "outcome": prop.outcome,
         **{name: None if side is None else _encode_verdict(side) for name, side in sides.items()},
-        "confirmation": prop.confirmation and _encode_confirmation(prop.confirmation, diff),
+        "confirmation": _encode_confirmation(prop.confirmation, diff) if prop.confirmation else None,
     }
 
 
@@ -96,7 +96,7 @@ def _encode_confirmation(recheck: Confirmation, diff: Difference) -> dict[str, A
         "assumed": dict(recheck.assumed),
         "fixed": list(recheck.fixed),
         "restricted": next(iter(diff.restricted), None),
-        "obstacle": recheck.obstacle and recheck.obstacle.value,
+        "obstacle": recheck.obstacle.value if recheck.obstacle else None,
         "violation": None if recheck.violation is None else _encode_verdict(recheck.violation),
     }
 

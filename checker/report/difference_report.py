@@ -49,15 +49,16 @@ class DifferenceReport(Report):
         return "".join(["\n".join(parts), fit_verdict_line(self.exit_code, *self._list_wordings()), "\n"])
 
     def _list_wordings(self) -> list[str]:
-        """Summarise all comparisons for the last line, in ever fewer words."""
+        """Return summaries of all comparisons for the verdict line, longest first."""
         codes = [item.exit_code for item in self.differences]
-        heads = [f"{len(codes)} specs compared, {codes.count(1)} with losses, {codes.count(3)} inconclusive"]
-        if len(codes) < 2:
-            heads = (
-                _summarise_difference(self.differences[0])
-                if codes
-                else ["" if self.left_out else "no spec has changed"]
-            )
+        if len(codes) > 1:
+            heads = [
+                f"{len(codes)} specs compared, {codes.count(1)} with losses, {codes.count(3)} inconclusive"
+            ]
+        elif codes:
+            heads = _summarise_difference(self.differences[0])
+        else:
+            heads = ["" if self.left_out else "no spec has changed"]
         tail = [f"{counted(len(self.left_out), 'change')} not compared"] if self.left_out else []
         if self.exit_code == 2:
             tail.append("a spec has an error")
@@ -91,7 +92,7 @@ class DifferenceReport(Report):
 
 
 def _summarise_difference(diff: Difference) -> list[str]:
-    """Return ever shorter wordings of one comparison: its regressions, what is uncertain, or why it is safe."""
+    """Return summaries of one comparison, longest first: its regressions, what is uncertain, or why it is safe."""
     if diff.lost:
         raised = format_limits(tuple(find_raised(diff.constants, dict(diff.old_constants)).items()))
         names = ", ".join(prop.name for prop in diff.lost), counted(len(diff.lost), "property")
@@ -109,17 +110,12 @@ def _summarise_difference(diff: Difference) -> list[str]:
             f"no regression found, but see the {counted(len(diff.open), 'point')} above",
         ]
     why = difference.SAFETY[diff.safety] + (", and every changed line ran" if diff.changed_lines else "")
-    gained, failing = (
-        [
-            (f"{verb} {text}; " if props else "")
-            for text in (", ".join(x.name for x in props), counted(len(props), "property"))
-        ]
-        for verb, props in (("fixes", diff.gained), ("still violates", diff.still_failing))
-    )
-    return [
-        *(a + b + why for a, b in zip(gained, failing, strict=True)),
-        gained[1] + failing[1] + "no property is lost",
-    ]
+    named = counts = ""
+    for verb, props in (("fixes", diff.gained), ("still violates", diff.still_failing)):
+        if props:
+            named += f"{verb} {', '.join(prop.name for prop in props)}; "
+            counts += f"{verb} {counted(len(props), 'property')}; "
+    return [named + why, counts + why, counts + "no property is lost"]
 
 
 def _collect_findings(diff: Difference) -> Iterator[Finding]:
@@ -139,16 +135,8 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
             raised = find_raised(diff.constants, dict(diff.old_constants))
             constants = sorted(diff.constants, key=lambda pair: pair[0] not in raised)
             message += f"; with {' '.join(f'{name}={show(value)}' for name, value in constants)}"
-        yield Finding(
-            subject,
-            prop.name,
-            level,
-            "unsafe together" if mixed else prop.outcome,
-            message,
-            file,
-            line,
-            details,
-        )
+        verdict = "unsafe together" if mixed else prop.outcome
+        yield Finding(subject, prop.name, level, verdict, message, file, line, details)
     for point in diff.open_points:
         command = f"Next: {shlex.join(['quorate', *point.command])}"
         yield Finding(
@@ -163,15 +151,8 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
     for warning in diff.warnings:
         yield Finding(subject, warning.code.value, "warning", "limit", warning, file, line)
     if not diff.properties:
-        yield Finding(
-            subject,
-            "difference",
-            "pass" if diff.exit_code == 0 else "warning",
-            headline,
-            headline,
-            file,
-            line,
-        )
+        level = "pass" if diff.exit_code == 0 else "warning"
+        yield Finding(subject, "difference", level, headline, headline, file, line)
 
 
 def _level(prop: ComparedProperty) -> Level:

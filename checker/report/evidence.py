@@ -22,7 +22,7 @@ def list_wordings(result: Result, exit_code: int) -> list[str]:
     if result.violated:
         violations = [_describe_violation(prop) for prop in result.violated]
         names = _join([prop.name for prop in result.violated], ", ")
-        count, verb = counted(len(violations), "property"), "are" if violations[1:] else "is"
+        count, verb = counted(len(violations), "property"), "are" if len(violations) > 1 else "is"
         return [_join(violations, "; "), f"{names} {verb} violated", f"{count} {verb} violated"]
     head = _describe_pass(result) if result.holds else _describe_undecided(result)
     brief = str(result.verdict) if result.holds else "no violation was found"

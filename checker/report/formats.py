@@ -33,19 +33,17 @@ def _github(report: Report) -> str:
 def _mermaid(report: Report) -> str:
     from checker.report.sequence import EMPTY_MERMAID, mermaid
 
-    return "\n".join(mermaid(run) for run in report.runs[:1]) or EMPTY_MERMAID
+    return mermaid(report.runs[0]) if report.runs else EMPTY_MERMAID
 
 
 def _svg(report: Report) -> str:
-    from checker.report.sequence import picture
-    from checker.report.svg import picture as empty
-    from checker.report.svg import serialise, text
+    from checker.report import sequence, svg
 
-    for run in report.runs:
-        return picture(run)
-    none = empty(320, 48, "no trace to draw")
-    text(none, 16, 28, "no trace to draw", "quiet")
-    return serialise(none)
+    if report.runs:
+        return sequence.picture(report.runs[0])
+    empty = svg.picture(320, 48, "no trace to draw")
+    svg.text(empty, 16, 28, "no trace to draw", "quiet")
+    return svg.serialise(empty)
 
 
 FORMATS: dict[str, Callable[[Report], str]] = {

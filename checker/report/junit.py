@@ -48,7 +48,7 @@ def suite(result: Result, exit_code: int | None = None) -> ET.Element:
     cases = cases or [_build_exploration_case(result)]
     if exit_code not in (None, result.exit_code):
         cases.append(_build_strict_case(result))
-    element = build_suite(result.spec + _format_constants(result), cases, f"{result.seconds:.3f}")
+    element = build_suite(result.spec + format_constants(result), cases, f"{result.seconds:.3f}")
     element.attrib.update(_build_file_attribute(result))
     failed = {failure.conjunct for failure in _failures(result)}
     if others := _format_induction_failures(result, failed - {prop.name for prop in result.properties}):
@@ -56,7 +56,7 @@ def suite(result: Result, exit_code: int | None = None) -> ET.Element:
     return element
 
 
-def _format_constants(result: Result) -> str:
+def format_constants(result: Result) -> str:
     """Format the constants as a suffix for names, so that two instances of a spec are distinct tests."""
     values = ", ".join(f"{name}={show(value)}" for name, value in result.constants)
     return f" ({values})" if values else ""
@@ -70,7 +70,7 @@ def _build_file_attribute(result: Result) -> dict[str, str]:
 
 
 def _build_empty_case(result: Result, name: str, time: str = "0") -> ET.Element:
-    return build_case(result.spec, name + _format_constants(result), time)
+    return build_case(result.spec, name + format_constants(result), time)
 
 
 def _build_property_case(result: Result, prop: PropertyResult) -> ET.Element:
@@ -147,7 +147,7 @@ def _format_violation(result: Result, prop: PropertyResult) -> str:
     """
     places = dict(result.places)
     at = places.get(prop.name) or places.get("")
-    heading = f"{prop.name} of {result.spec}{_format_constants(result)}{_format_location(at)}"
+    heading = f"{prop.name} of {result.spec}{format_constants(result)}{_format_location(at)}"
     why = "\n".join(prop.why)
     trace = (
         ""

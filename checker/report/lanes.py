@@ -30,7 +30,7 @@ from checker.result.trace import Step, Trace
 GAP, MIN_LANE, MIN_COLUMN = 2, 4, 16
 
 MAX_LOCALS = 30
-"""Maximum length of the locals that stand in for the changes of a step."""
+"""Maximum length of the local variables that are shown for a step without changes."""
 
 MAX_WRAPPING = 1.7
 """Columns or lanes are drawn if they need at most this multiple of the rows that a plain list does."""
@@ -40,7 +40,7 @@ _COUNTERPARTS = {"stutter": "stutters", "initial": "an initial state", "state": 
 
 @frozen
 class _Row:
-    """A step. Each of its `changes` has a text and the place of its statement. `place` stands in if they have none.
+    """A step. Each of its `changes` has a text and a source location. `place` is shown if no change has one.
 
     `numbers` is a range, such as `1-2`, if the row includes silent steps: those with no label and no changes.
     """
@@ -79,7 +79,9 @@ def draw(
             title, texts = "", [format_state(trace, number) for number in range(len(texts))]
         rows = [evolve(row, changes=((texts[row.number], ""),)) for row in rows]
     if not verbose and trace.beside is None:
-        marked = {trace.loop, trace.decisive.step if trace.decisive else None, mark and mark[0], len(rows)}
+        marked = {trace.loop, trace.decisive.step if trace.decisive else None, len(rows)}
+        if mark:
+            marked.add(mark[0])
         rows = _fold(rows, marked | {number for number, step in enumerate(trace.steps) if step.story})
         rows = _fold_ticks(trace, rows, marked)
     table = _lay_out(trace, rows, width, title) if rows else {}
@@ -194,7 +196,9 @@ def _fold_ticks(trace: Trace, rows: Sequence[_Row], marked: Container[int | None
             label = f"{ticks} ticks pass" if ticks > 1 else "1 tick passes"
             numbers = f"{row.number - ticks + 1}-{row.number}" if ticks > 1 else row.numbers
             row = evolve(row, label=label, changes=tuple(left), place="", numbers=numbers)
-        folded[len(folded) - (ticks > 1) :] = [row]
+        if ticks > 1:
+            folded.pop()
+        folded.append(row)
     return folded
 
 
@@ -244,7 +248,7 @@ def _lay_out(trace: Trace, rows: Sequence[_Row], width: int, title: str) -> dict
     for file in ("", *(name for name, _ in files.most_common(1))):
         groups = ((row, group) for row in rows for _, group in groupby(row.places, _file_of))
         source = max((len(_join_places(group, row, file)) for row, group in groups), default=0)
-        room = width - digits - GAP - (source and source + GAP)
+        room = width - digits - GAP - (source + GAP if source else 0)
         *drawn, listed = _list_frames(trace, rows, room)
         for frame in (*drawn, listed):
             count, split = _find_split(rows, frame, room)
@@ -290,7 +294,7 @@ def _list_frames(trace: Trace, rows: Sequence[_Row], room: int) -> Iterator[_Fra
         starts = [_draw_event(trace.steps[row.number], lanes, below) for row in rows]
         yield _Frame(_format_header(dict(zip(names, columns, strict=True))), starts, below)
     longest = max(len(row.actor) for row in rows)
-    yield _Frame("", [row.actor.ljust(longest and longest + GAP) for row in rows])
+    yield _Frame("", [row.actor.ljust(longest + GAP if longest else 0) for row in rows])
 
 
 def _format_header(columns: dict[str, int]) -> str:

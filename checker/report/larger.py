@@ -28,7 +28,7 @@ class Row:
 
 
 def list_instances(result: Result) -> list[Row]:
-    """Return the first search and each recheck of a result without a violation; empty if the constants say all."""
+    """Return the first search and each recheck of a result without a violation; empty if they add nothing."""
     attempts = [attempt for attempt in result.larger_bounds if attempt.outcome != "skipped"]
     cluster = result.cluster if result.mode == "check" and not result.of_real_nodes else None
     if result.violated or not (attempts or cluster):
@@ -63,7 +63,7 @@ def _format_exceptions(size: ClusterSize | None) -> str:
 
 
 def _format_outcome(attempt: WithLarger) -> str:
-    """Walks that were stopped are listed with what they covered, not as a search that could be finished."""
+    """Describe the outcome of a recheck. Random walks report what they covered, even if they were stopped."""
     if (sample := attempt.sample) is not None:
         notes = ([f"{sample.abandoned:,} abandoned"] if sample.abandoned else []) + [attempt.said]
         text = ", ".join(filter(None, [f"sampled: {counted(sample.walks, 'random walk')}", *notes]))
@@ -125,23 +125,19 @@ def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
     if result.violated and result.larger_bounds:
         last = result.larger_bounds[-1]
         constants = _format_constants(last.constants)
-        searched = f"with the larger bounds {constants}" if constants else "on an unbounded network"
-        return [
-            (
-                "found",
-                "by simulation" + (f" with {constants}" if constants else "") if last.sample else searched,
-            )
-        ]
+        if last.sample:
+            return [("found", f"by simulation with {constants}" if constants else "by simulation")]
+        return [("found", f"with the larger bounds {constants}" if constants else "on an unbounded network")]
     claims = ", or ".join(map(_format_constants, result.unfinished_claims))
     texts = {"declared, but not searched to the end": claims, "progress": _describe_progress(result)}
     return [(label, text) for label, text in texts.items() if text and not result.violated]
 
 
 def _describe_progress(result: Result) -> str:
-    """A cluster that stands still is safe, so a pass must say whether anything excludes that."""
+    """Say whether progress was checked. A cluster that does nothing satisfies every safety property."""
     if result.goals:
         names = ", ".join(goal.name for goal in result.goals if goal.holds)
-        return names and f"reached in sampled runs: {names}"
+        return f"reached in sampled runs: {names}" if names else ""
     has_liveness = any(prop.kind == "temporal" for prop in result.properties)
     if result.cluster is None or result.mode != "check" or result.of_real_nodes or has_liveness:
         return ""
@@ -161,14 +157,15 @@ def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str,
         constants = (word for text in (*kept, *map("=".join, raised.items())) for word in ("-c", text))
         return shlex.join(["quorate", name, spec, *constants, *options])
 
-    for prop in (prop for prop in result.violated if prop.trace is not None):
+    traced = [prop for prop in result.violated if prop.trace is not None]
+    if traced:
         last = result.larger_bounds[-1:]
         is_unbounded = result.cluster is not None and result.cluster.in_flight is None
         if is_unbounded or any(attempt.sample or attempt.unbounded for attempt in last):
             # The explorer's own search is breadth first and bounded, so it may not find this trace.
             command = shlex.join(["quorate", "explore", arguments[0], "--load-trace", "t.json"])
             return [("See it", f"add --save-trace t.json, then {command}")]
-        return [("See it", format_command("explore", last, "--property", prop.title))]
+        return [("See it", format_command("explore", last, "--property", traced[0].title))]
     for attempt in reversed(result.larger_bounds) if result.stopped else ():
         is_complete = attempt.cluster and not attempt.cluster.bounded
         if attempt.is_smaller or (attempt.unbounded and is_complete and not attempt.constants):

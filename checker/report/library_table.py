@@ -59,6 +59,5 @@ def total(results: Sequence[LibraryResult], seconds: float, *, interrupted: bool
     warned = sum(bool(_list_warnings(checked)) for checked in results)
     warnings = f", {warned} with warnings" if warned else ""
     outcome = f"{wrong} not as expected" if wrong else "all as expected"
-    return f"{len(results)} models, {outcome}{warnings}; {seconds:.0f} s" + (
-        "; interrupted" if interrupted else ""
-    )
+    ending = "; interrupted" if interrupted else ""
+    return f"{len(results)} models, {outcome}{warnings}; {seconds:.0f} s{ending}"

@@ -7,23 +7,25 @@ markup, mentions or issue links.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Sequence
 
 from checker.frontend.display.escaping import escape, escape_lines
 from checker.lang.errors import clip, counted
 from checker.report.findings import Finding, Level
 
-MOST = 65_000
+MAX_BYTES = 65_000
 """Maximum size of a report in bytes. A GitHub comment must have fewer than 65,536 characters."""
 
-ROWS = 20_000
+MAX_TABLE_BYTES = 20_000
 """Maximum size of the table in bytes, which leaves room for counterexamples."""
 
-LONGEST = 400
+MAX_CELL = 400
 """Maximum number of characters in a cell."""
 
 MARKS: dict[Level, str] = {"error": "❌", "warning": "⚠️", "note": "ℹ️", "pass": "✅"}  # noqa: RUF001
-ORDER: tuple[Level, ...] = ("error", "warning", "note", "pass")
+PROBLEMS: tuple[Level, ...] = ("error", "warning")
+ORDER: tuple[Level, ...] = (*PROBLEMS, "note", "pass")
 
 
 def render(findings: Sequence[Finding]) -> str:
@@ -32,32 +34,29 @@ def render(findings: Sequence[Finding]) -> str:
     The most severe findings come first, so they survive truncation.
     """
     ranked = sorted(findings, key=lambda finding: ORDER.index(finding.level))
-    rows, omitted = _within([_row(finding) for finding in ranked], ROWS)
-    parts = [f"### Quorate: {_headline(findings)}\n\n"]
+    rows, omitted = _take_within([_format_row(finding) for finding in ranked], MAX_TABLE_BYTES)
+    parts = [f"### Quorate: {_format_headline(findings)}\n\n"]
     if rows:
         parts += ["| | spec | what | verdict | |\n|---|---|---|---|---|\n", *rows]
     if omitted:
         parts.append(f"\n{counted(omitted, 'row')} more did not fit into this comment.\n")
     spent = sum(len(part.encode()) for part in parts)
-    folded, omitted = _within([_folded(finding) for finding in ranked if finding.details], MOST - spent - 200)
+    folded, omitted = _take_within(
+        [_format_details(finding) for finding in ranked if finding.details], MAX_BYTES - spent - 200
+    )
     parts += folded
     if omitted:
         parts.append(f"\nThe details of {counted(omitted, 'finding')} did not fit into this comment.\n")
     return "".join(parts)
 
 
-def _headline(findings: Sequence[Finding]) -> str:
-    names: dict[Level, str] = {"error": "error", "warning": "warning"}
-    counts = [
-        counted(number, name)
-        for level, name in names.items()
-        if (number := sum(finding.level == level for finding in findings))
-    ]
-    passed = sum(finding.level == "pass" for finding in findings)
-    return ", ".join([*counts, f"{passed:,} passed"])
+def _format_headline(findings: Sequence[Finding]) -> str:
+    levels = Counter(finding.level for finding in findings)
+    counts = [counted(levels[level], level) for level in PROBLEMS if levels[level]]
+    return ", ".join([*counts, f"{levels['pass']:,} passed"])
 
 
-def _within(pieces: list[str], max_bytes: int) -> tuple[list[str], int]:
+def _take_within(pieces: list[str], max_bytes: int) -> tuple[list[str], int]:
     """Return the leading pieces that fit in a number of bytes, and how many were dropped."""
     kept = []
     for piece in pieces:
@@ -68,19 +67,19 @@ def _within(pieces: list[str], max_bytes: int) -> tuple[list[str], int]:
     return kept, len(pieces) - len(kept)
 
 
-def _row(finding: Finding) -> str:
+def _format_row(finding: Finding) -> str:
     message = finding.message
-    if finding.file is not None and finding.level in ("error", "warning"):
+    if finding.file is not None and finding.level in PROBLEMS:
         message += f" ({finding.file}:{finding.line})"
     cells = (finding.subject, finding.title, finding.verdict, message)
-    return f"| {MARKS[finding.level]} | {' | '.join(escaped(clip(cell, LONGEST)) for cell in cells)} |\n"
+    return f"| {MARKS[finding.level]} | {' | '.join(escaped(clip(cell, MAX_CELL)) for cell in cells)} |\n"
 
 
-def _folded(finding: Finding) -> str:
+def _format_details(finding: Finding) -> str:
     """Render the details of a finding as a collapsed code block, with a fence longer than any in the text."""
     text = escape_lines(finding.details.strip("\n"))
     fence = "`" * max(3, 1 + max(map(len, re.findall("`+", text)), default=0))
-    title = escaped(clip(f"{finding.subject}: {finding.title} ({finding.verdict})", LONGEST))
+    title = escaped(clip(f"{finding.subject}: {finding.title} ({finding.verdict})", MAX_CELL))
     return f"\n<details><summary>{title}</summary>\n\n{fence}text\n{text}\n{fence}\n\n</details>\n"
 
 

@@ -135,22 +135,14 @@ def _describe_scope(mutation: Mutation) -> Iterator[str]:
 
 
 def _group_by_outcome(mutation: Mutation, *, verbose: bool) -> Iterator[tuple[str, list[MutantResult]]]:
-    mutants = [
-        mutant
-        for mutant in mutation.tried
-        if verbose or mutant.survives or (mutant.fate == "undecided" and mutant.accepted is None)
-    ]
-    yield (
-        "killed" if mutation.about == "steps" else "needed",
-        [mutant for mutant in mutants if mutant.fate == "noticed"],
-    )
-    yield "the same program", [mutant for mutant in mutants if mutant.fate == "same program"]
-    yield "accepted", [mutant for mutant in mutants if mutant.accepted is not None]
-    yield (
-        "undecided",
-        [mutant for mutant in mutants if mutant.fate == "undecided" and mutant.accepted is None],
-    )
-    yield "survived", [mutant for mutant in mutants if mutant.survives]
+    tried = mutation.tried
+    if verbose:
+        title = "killed" if mutation.about == "steps" else "needed"
+        yield title, [mutant for mutant in tried if mutant.fate == "noticed"]
+        yield "the same program", [mutant for mutant in tried if mutant.fate == "same program"]
+        yield "accepted", [mutant for mutant in tried if mutant.accepted is not None]
+    yield "undecided", [mutant for mutant in tried if mutant.fate == "undecided" and mutant.accepted is None]
+    yield "survived", [mutant for mutant in tried if mutant.survives]
 
 
 def _format_mutant(mutant: MutantResult, mutation: Mutation, width: int, *, verbose: bool) -> Iterator[Line]:

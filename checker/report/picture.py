@@ -17,9 +17,9 @@ from checker.tools.history.wording import describe_operation, use_notation
 LANE, HEIGHT = 40, 26
 """In pixels: the distance between lanes, and the height of an interval."""
 
-TOP, LEFT, LINE, NARROWEST = 24, 24, 18, 720
+TOP, LEFT, LINE, MIN_WIDTH = 24, 24, 18, 720
 
-MOST = 16
+MAX_CONTEXT = 16
 """Maximum number of operations drawn as context for the conflicting ones."""
 
 ORDER = "only the order of calls and returns is drawn"
@@ -48,12 +48,12 @@ def render(judgement: Judgement, name: str) -> str:
 
 
 def _picture(judgement: Judgement, name: str) -> str:
-    shown = _shown(judgement)
+    shown = _select_operations(judgement)
     violation = judgement.violation
     drawn = timeline(shown, assign_roles(violation) if violation else {})
     label_width = max(len(lane) for lane in drawn.lanes) + len("process ") + 2
-    width = max(NARROWEST, 2 * LEFT + (label_width + drawn.length + 1) * LETTER)
-    captions = list(_captions(judgement, name, len(shown), int((width - 2 * LEFT) / LETTER)))
+    width = max(MIN_WIDTH, 2 * LEFT + (label_width + drawn.length + 1) * LETTER)
+    captions = list(_list_captions(judgement, name, len(shown), int((width - 2 * LEFT) / LETTER)))
     top = TOP + LINE * (len(captions) + 1)
     height = top + LANE * len(drawn.lanes) + 2 * LINE
     root = svg.picture(width, height, f"{name}: {judgement.words}", STYLE)
@@ -70,23 +70,28 @@ def render_page(judgement: Judgement, name: str) -> str:
     return f'{head}<body style="margin:0;overflow:auto">\n{render(judgement, name)}</body></html>\n'
 
 
-def _shown(judgement: Judgement) -> list[Operation]:
+def _select_operations(judgement: Judgement) -> list[Operation]:
     """Select the operations to draw: the conflicting ones, and the most recent others on the same key."""
     violation = judgement.violation
     candidates = sorted(judgement.operations, key=lambda each: each.called)
     if violation is None:
-        return candidates[:MOST]
+        return candidates[:MAX_CONTEXT]
     required = {
-        id(each) for each in (*violation.operations[-MOST:], *violation.helpers[-MOST:], violation.failed)
+        id(each)
+        for each in (
+            *violation.operations[-MAX_CONTEXT:],
+            *violation.helpers[-MAX_CONTEXT:],
+            violation.failed,
+        )
     }
     if violation.shown_culprit is not None:
         end = violation.shown_culprit.until
         candidates = [each for each in candidates if each.key == violation.key and each.called <= end]
-    near = {id(each) for each in candidates[-MOST:]}
+    near = {id(each) for each in candidates[-MAX_CONTEXT:]}
     return [each for each in judgement.operations if id(each) in required or id(each) in near]
 
 
-def _captions(judgement: Judgement, name: str, shown: int, columns: int) -> Iterator[tuple[str, str]]:
+def _list_captions(judgement: Judgement, name: str, shown: int, columns: int) -> Iterator[tuple[str, str]]:
     for number, piece in enumerate(textwrap.wrap(judgement.words, int(columns * 0.7))):
         yield piece, f"title {judgement.verdict.value}" if number == 0 else judgement.verdict.value
     for piece in textwrap.wrap(name, columns):
@@ -111,10 +116,10 @@ def _draw(root: ET.Element, drawn: Timeline, left: float, top: float, width: flo
         svg.text(root, LEFT, middle + 4, f"process {lane}", "quiet")
         svg.line(root, (left, middle), (width - LEFT, middle), "lane")
     for bar in drawn.bars:
-        _bar(root, bar, left, top + LANE * bar.lane + (LANE - HEIGHT) / 2)
+        _draw_bar(root, bar, left, top + LANE * bar.lane + (LANE - HEIGHT) / 2)
 
 
-def _bar(root: ET.Element, bar: Bar, left: float, top: float) -> None:
+def _draw_bar(root: ET.Element, bar: Bar, left: float, top: float) -> None:
     kind = bar.role.value + (" open" if bar.open else "")
     group = ET.SubElement(root, "g", {"class": kind})
     impossible = " is impossible" if bar.role is Role.CULPRIT else ""

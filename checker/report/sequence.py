@@ -18,6 +18,7 @@ from checker.frontend.display.show import show
 from checker.report import svg
 from checker.report.lane_states import GAP, format_state, tabulate_states
 from checker.report.lanes import decisive_marker, loop_marker, step_label
+from checker.report.trace import format_action
 from checker.result.trace import Event, Step, Trace
 
 ROW, TOP, LEFT, PITCH = 26, 64, 44, 96
@@ -44,14 +45,8 @@ def _ensure_lanes(run: Run) -> Trace:
     if trace.lanes:
         return trace
     steps = tuple(
-        evolve(
-            step,
-            event=None
-            if step.action is None
-            else Event("steps", step_label(number, evolve(step, event=None))),
-            lanes=(),
-        )
-        for number, step in enumerate(trace.steps)
+        evolve(step, event=None if step.action is None else Event("steps", format_action(step)), lanes=())
+        for step in trace.steps
     )
     return evolve(trace, lanes=("steps",), steps=steps)
 
@@ -122,7 +117,7 @@ def picture(run: Run) -> str:
     ]
     header, states = tabulate_states(trace)
     column = max(map(len, labels[1:]), default=0) + GAP
-    header = header and " " * column + header
+    header = " " * column + header if header else ""
     texts = [f"{label:<{column}}{state}".rstrip() for label, state in zip(labels, states, strict=True)]
     markers = [_list_markers(trace, number) for number in range(len(labels))]
     lane_xs = {lane: LEFT + PITCH * (index + 0.5) for index, lane in enumerate(trace.lanes)}

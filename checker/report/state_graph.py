@@ -20,16 +20,20 @@ from checker.result.state_graph import StateGraph
 MAX_DETAILED_STATES = 24
 """Maximum number of states for which fields are shown instead of numbers."""
 
-LINE, GAP, ROUNDS, LONGEST = 15, 28, 8, 40
+LINE, GAP, PASSES, MAX_LINE = 15, 28, 8, 40
 """Line height and gap between states in pixels, number of ordering passes, and maximum line length."""
+
+
+Pair = tuple[float, float]
+"""A point, or the width and height of a box."""
 
 
 def render(graph: StateGraph) -> str:
     """Render a state graph as SVG."""
-    texts = [_text_of(graph, number) for number in range(len(graph.nodes))]
+    texts = [_label_state(graph, number) for number in range(len(graph.nodes))]
     boxes = [(max(map(len, text)) * svg.LETTER + 16, len(text) * LINE + 10.0) for text in texts]
-    rows = _rows(graph)
-    places, width, height = _places(rows, boxes)
+    rows = _arrange_rows(graph)
+    places, width, height = _place_states(rows, boxes)
     title = f"{graph.spec}: {len(graph.nodes)} state{'s' if len(graph.nodes) != 1 else ''}"
     legend = "blue: initial states; red: states that violate the named property"
     if graph.beyond:
@@ -45,7 +49,7 @@ def render(graph: StateGraph) -> str:
     return svg.serialise(drawing)
 
 
-def _text_of(graph: StateGraph, number: int) -> list[str]:
+def _label_state(graph: StateGraph, number: int) -> list[str]:
     """Return the label of a state: the fields that vary between states, and the violated properties."""
     node = graph.nodes[number]
     lines = [str(number)]
@@ -57,20 +61,20 @@ def _text_of(graph: StateGraph, number: int) -> list[str]:
             for change in changes(first, each.state)
         }
         fields = [(name, getattr(node.state, name)) for name in sorted(differing) if name]
-        lines = [clip(f"{name} {show(value)}", LONGEST) for name, value in fields] or lines
-    return lines + [clip(f"✗ {name}", LONGEST) for name in node.violated]
+        lines = [clip(f"{name} {show(value)}", MAX_LINE) for name, value in fields] or lines
+    return lines + [clip(f"✗ {name}", MAX_LINE) for name in node.violated]
 
 
-def _rows(graph: StateGraph) -> list[list[int]]:
+def _arrange_rows(graph: StateGraph) -> list[list[int]]:
     """Group the states by depth, placing each near its neighbours."""
     net: nx.Graph[int] = nx.Graph((start, end) for start, end, _ in graph.steps)
     net.add_nodes_from(range(len(graph.nodes)))
     rows: list[list[int]] = [[] for _ in range(1 + max(node.depth for node in graph.nodes))]
     for number, node in enumerate(graph.nodes):
         rows[node.depth].append(number)
-    for turn in range(ROUNDS):
+    for sweep in range(PASSES):
         place = {number: at / max(len(row), 1) for row in rows for at, number in enumerate(row)}
-        for row in rows if turn % 2 else reversed(rows):
+        for row in rows if sweep % 2 else reversed(rows):
             near = {
                 number: fmean([place[other] for other in net[number]] or [place[number]]) for number in row
             }
@@ -79,13 +83,11 @@ def _rows(graph: StateGraph) -> list[list[int]]:
     return rows
 
 
-def _places(
-    rows: list[list[int]], boxes: list[tuple[float, float]]
-) -> tuple[dict[int, tuple[float, float]], float, float]:
+def _place_states(rows: list[list[int]], boxes: list[Pair]) -> tuple[dict[int, Pair], float, float]:
     """Return the centre of each state, and the width and height of the graph."""
     widths = [sum(boxes[number][0] + GAP for number in row) for row in rows]
     width = max(widths) + GAP
-    places: dict[int, tuple[float, float]] = {}
+    places: dict[int, Pair] = {}
     y = 48.0
     for row, taken in zip(rows, widths, strict=True):
         x, tallest = (width - taken) / 2, max(boxes[number][1] for number in row)
@@ -97,21 +99,14 @@ def _places(
 
 
 def _draw_step(
-    drawing: ET.Element,
-    start: tuple[float, float],
-    end: tuple[float, float],
-    start_box: tuple[float, float],
-    end_box: tuple[float, float],
-    words: tuple[str, ...],
+    drawing: ET.Element, start: Pair, end: Pair, start_box: Pair, end_box: Pair, words: tuple[str, ...]
 ) -> None:
     group = ET.SubElement(drawing, "g")
     ET.SubElement(group, "title").text = svg.clean("\n".join(words))
-    svg.arrow(group, _border(start, end, start_box), _border(end, start, end_box), "edge", "tip")
+    svg.arrow(group, _find_border(start, end, start_box), _find_border(end, start, end_box), "edge", "tip")
 
 
-def _border(
-    middle: tuple[float, float], towards: tuple[float, float], box: tuple[float, float]
-) -> tuple[float, float]:
+def _find_border(middle: Pair, towards: Pair, box: Pair) -> Pair:
     """Return the point where the line from the centre of a box to another point leaves the box."""
     dx, dy = towards[0] - middle[0], towards[1] - middle[1]
     part = min(box[0] / 2 / abs(dx) if dx else 1.0, box[1] / 2 / abs(dy) if dy else 1.0, 1.0)
@@ -119,15 +114,10 @@ def _border(
 
 
 def _draw_state(
-    drawing: ET.Element,
-    middle: tuple[float, float],
-    box: tuple[float, float],
-    text: list[str],
-    kind: str,
-    whole: str,
+    drawing: ET.Element, middle: Pair, box: Pair, text: list[str], kind: str, tooltip: str
 ) -> None:
     group = ET.SubElement(drawing, "g")
-    ET.SubElement(group, "title").text = svg.clean(whole)
+    ET.SubElement(group, "title").text = svg.clean(tooltip)
     (x, y), (width, height) = middle, box
     size = {
         "x": f"{x - width / 2:.1f}",
@@ -137,11 +127,5 @@ def _draw_state(
     }
     ET.SubElement(group, "rect", {"class": kind, "rx": "5", **size})
     for number, line in enumerate(text):
-        svg.text(
-            group,
-            x,
-            y - height / 2 + LINE * (number + 1),
-            line,
-            "bad" if line.startswith("✗") else "",
-            middle=True,
-        )
+        style = "bad" if line.startswith("✗") else ""
+        svg.text(group, x, y - height / 2 + LINE * (number + 1), line, style, middle=True)

@@ -16,7 +16,7 @@ from checker.report.trace import Line, line, wrapped
 from checker.result.trace import Trace
 
 MAX_EVENTS = 40
-"""A longer story loses its earliest routine events."""
+"""Number of events above which a short report omits repeated and routine ones."""
 
 MAX_LANES = 8
 
@@ -31,7 +31,8 @@ def draw_stories(trace: Trace, width: int, indent: int, *, verbose: bool) -> dic
     has_tasks = any(event.kind == "create" for _, event in events)
     lanes = draw_lanes([event for _, event in rows]) if has_tasks else [""] * len(rows)
     lane_width = max(map(len, lanes), default=0)
-    lane_width *= lane_width <= 2 * MAX_LANES
+    if lane_width > 2 * MAX_LANES:
+        lane_width = 0
     name_width = max((len(event.task) for _, event in rows), default=0) + 2
     room = max(width - indent - lane_width - name_width, 50)
     lines = defaultdict(list)

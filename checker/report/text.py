@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 from math import factorial, prod
-from typing import Any
 
 from attrs import frozen
 from rich.console import RenderableType
@@ -130,7 +129,8 @@ def _format_heading(result: Result, width: int, omitted: Collection[str] = ()) -
     sizes, bounds = ((), ()) if proof is None else (proof.any_size, proof.any_bound)
     free = [f"any number of {join_names(sizes)}"] if sizes else []
     free += [f"any {name}" for name in bounds]
-    free += [] if proof is None or not free else [f"provided {condition}" for condition in proof.provided]
+    if proof is not None and free:
+        free += [f"provided {condition}" for condition in proof.provided]
     hidden = (
         *sizes,
         *bounds,
@@ -177,7 +177,8 @@ def _format_summary(result: Result, width: int) -> list[Line]:
     lines = []
     for (outcome, style), names in groups.items():
         text, count = f"{outcome}: {', '.join(names)}", len(names)
-        while style == _GOOD and len(text) > width and (count := count - 1):
+        while style == _GOOD and len(text) > width and count > 1:
+            count -= 1
             text = f"{outcome}: {', '.join(names[:count])} and {len(names) - count} more"
         lines += wrapped(text, width, 0, style)
     return lines
@@ -343,8 +344,7 @@ def render_sections(
     title: str, doc: str, sections: Iterable[Section], *, width: int = WIDTH, colour: bool = False
 ) -> str:
     """Render a title, a description and two-column sections."""
-    parts: list[Any] = [Text(title, "bold")]
-    parts.append(lines_of(_wrap_paragraphs(doc, width)))
+    parts = [Text(title, "bold"), lines_of(_wrap_paragraphs(doc, width))]
     for section in sections:
         table = table_of(("", False), ("", False))
         table.show_header = False

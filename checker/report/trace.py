@@ -5,8 +5,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterator, Sequence
 from difflib import SequenceMatcher
-from itertools import takewhile
-from operator import eq
+from os.path import commonprefix
 from typing import Any
 
 import attrs
@@ -19,10 +18,10 @@ from checker.lang.values import Map
 from checker.result.trace import Step
 
 LONG_VALUE, CONTEXT = 100, 16
-"""Of a value with more characters, a trace shows only the changed part, with some on each side."""
+"""For a value longer than `LONG_VALUE`, a trace shows only the changed part, with `CONTEXT` characters on each side."""
 
 SHORT_PAIR = 24
-"""Maximum length of an old and a new value for which a step's only change shows both."""
+"""A step with a single change shows the old and the new value if together they are at most this long."""
 
 
 @frozen
@@ -116,12 +115,13 @@ def format_changes(diffs: Sequence[Change], *, full: bool = False) -> list[tuple
     for change in diffs:
         path, old, new = change.path, change.before, change.after
         are_sequences = isinstance(old, tuple) and isinstance(new, tuple)
+        are_strings = type(old) is type(new) and type(new) in (str, bytes)
         if change.member:
             member = f"+ {show(new)}" if old is ABSENT else f"- {show(old)}"
             texts[path] = f"{texts.get(path, path)} {member}"
         elif not full and are_sequences and (edit := _format_edit(path, old, new)):
             texts[path] = edit
-        elif not full and type(old) is type(new) in (str, bytes) and len(new) > LONG_VALUE:
+        elif not full and are_strings and len(new) > LONG_VALUE:
             texts[path] = f"{path} {' -> '.join(_cut_to_difference(old, new))}"
         else:
             is_cheap = len(diffs) == 1 and len(show(old) + show(new)) <= SHORT_PAIR
@@ -169,4 +169,4 @@ def _cut_to_difference(*values: Any) -> Iterator[str]:
 
 def _count_shared(first: Any, second: Any) -> int:
     """Return how much of a common prefix can be left out."""
-    return max(sum(takewhile(bool, map(eq, first, second))) - CONTEXT, 0)
+    return max(len(commonprefix([first, second])) - CONTEXT, 0)

@@ -92,10 +92,6 @@ def _count(number: int, noun: str) -> str:
     return f"{number} {noun}{'s' if number != 1 else ''}"
 
 
-def _format_step_count(result: Validation) -> str:
-    return _count(_number_of_steps(result), "step")
-
-
 def _number_of_steps(result: Validation) -> int:
     if result.steps is not None:
         return result.steps
@@ -104,22 +100,23 @@ def _number_of_steps(result: Validation) -> int:
 
 def _summarise(result: Validation) -> str:
     """Summarise the validation for the final PASS, FAIL or INCONCLUSIVE line."""
+    steps = _count(_number_of_steps(result), "step")
     assumption = f" with {_count(len(result.assumed), 'assumed step')}" if result.assumed else ""
     if result.verdict == "explained":
-        size = f"{_count(result.lines, 'line')}, by {_format_step_count(result)}"
+        size = f"{_count(result.lines, 'line')}, by {steps}"
         ending = ", ending in a final state" if result.final else ""
         strict = "; --strict allows no assumed steps" if result.exit_code else ""
         return f"{result.spec} explains the log{assumption}: {size}{ending}{strict}"
     if result.verdict == "not final":
-        return f"the log does not end in a final state of {result.spec}: all its lines are explained, by {_format_step_count(result)}"
+        return (
+            f"the log does not end in a final state of {result.spec}: all its lines are explained, by {steps}"
+        )
     if result.verdict == "violated":
         name = "a property" if result.broken is None else result.broken.name
         if result.broken is not None and not result.broken.sure:
             return f"{result.spec} explains the log{assumption} by a behaviour that violates {name}"
         return f"{result.spec} explains the log{assumption} only by violating {name}"
-    progress = (
-        f"{result.explained} of {_count(result.lines, 'line')} explained, by {_format_step_count(result)}"
-    )
+    progress = f"{result.explained} of {_count(result.lines, 'line')} explained, by {steps}"
     if result.verdict == "unknown":
         reason = result.stopped or "a bound was reached, and an explanation may lie beyond it"
         ending = " up to a final state" if result.final else ""

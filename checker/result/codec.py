@@ -119,10 +119,9 @@ def _encode_untyped(value: Any) -> Any:
         return {"#tup": items} if type(value) is tuple else items
     if type(value) is int:
         return encode(value, IntType(None, None))
-    is_text = isinstance(value, str) and not isinstance(value, Enum)
-    return (
-        str(value) if is_text else value if type(value) is float and isfinite(value) else encode_plain(value)
-    )
+    if isinstance(value, str) and not isinstance(value, Enum):
+        return str(value)
+    return value if type(value) is float and isfinite(value) else encode_plain(value)
 
 
 def _name_of(member: Enum) -> str:
@@ -143,10 +142,14 @@ def option_of(value: Any, kind: UnionType) -> FiniteType:
     A value that only exceeds an option's bounds still matches, because the last state of a counterexample may
     do so.
     """
-    faults = [(option, option.fault(value)) for option in kind.options]
-    return min(faults, key=lambda pair: (pair[1] is not None, pair[1] is not None and pair[1].bound is None))[
-        0
-    ]
+
+    def mismatch(option: FiniteType) -> int:
+        fault = option.fault(value)
+        if fault is None:
+            return 0
+        return 2 if fault.bound is None else 1
+
+    return min(kind.options, key=mismatch)
 
 
 def _encode_union(value: Any, kind: UnionType, itf: bool) -> Any:
@@ -217,10 +220,10 @@ def require_in_bounds(value: Any, kind: FiniteType, path: str = "") -> Any:
     return value
 
 
-def _format_path(path: str, suffix: str) -> str:
-    return f"`{path}{suffix if suffix.startswith('[') or not path else '.' + suffix.lstrip('.')}`" if suffix else (
-        f"`{path}`" if path else "the value"
-    )  # fmt: skip
+def _format_path(path: str, suffix: str = "") -> str:
+    if path and suffix and not suffix.startswith("["):
+        suffix = "." + suffix.lstrip(".")
+    return f"`{path}{suffix}`" if path or suffix else "the value"
 
 
 def _decode(data: Any, kind: FiniteType, path: str) -> Any:
@@ -255,35 +258,17 @@ def _decode(data: Any, kind: FiniteType, path: str) -> Any:
             return tuple(_decode(item, each, f"{path}[{n}]") for n, item in enumerate(elements))
         case SetType(item=each):
             elements = _unwrap(data, "#set", kind, path)
-            return frozenset(
-                _require_unique(
-                    [_decode(item, each, f"{path}{{{n}}}") for n, item in enumerate(elements)], path
-                )
-            )
+            members = [_decode(item, each, f"{path}{{{n}}}") for n, item in enumerate(elements)]
+            return frozenset(_require_unique(members, path))
         case MapType(key=key_kind):
-            value_kind = entry_type(kind)
-            pairs = _decode_pairs(data, kind, path)
-            keys = _require_unique(
-                [_decode(key, key_kind, f"{path}[key {n}]") for n, (key, _) in pairs], path
-            )
-            values = [
-                _decode(item, value_kind, f"{path}[{key!r}]")
-                for key, (_, (_, item)) in zip(keys, pairs, strict=True)
-            ]
+            entries = _decode_entries(data, kind, key_kind, entry_type(kind), path)
             absent = dict.fromkeys(key_kind.members(), ABSENT) if is_partial(kind) else {}
-            return Map(absent | dict(zip(keys, values, strict=True)))
+            return Map(absent | entries)
         case BagType(item=each):
-            return _decode_bag(data, kind, each, path)
-
-
-def _decode_bag(data: Any, kind: BagType, each: FiniteType, path: str) -> Any:
-    pairs = _decode_pairs(data, kind, path)
-    items = _require_unique([_decode(item, each, f"{path}[member {n}]") for n, (item, _) in pairs], path)
-    copies = [_decode(count, IntType(1, None), f"{path}[{item!r}]") for item, (_, (_, count)) in zip(
-        items, pairs, strict=True)]  # fmt: skip
-    if any(count < 1 for count in copies):
-        _reject(data, kind, path)
-    return Bag.of_counts(dict(zip(items, copies, strict=True)))
+            counts = _decode_entries(data, kind, each, IntType(1, None), path)
+            if any(count < 1 for count in counts.values()):
+                _reject(data, kind, path)
+            return Bag.of_counts(counts)
 
 
 def _decode_int(data: Any, kind: FiniteType, path: str) -> int:
@@ -309,7 +294,7 @@ def _decode_name(data: Any, kind: EnumType | SortType, path: str) -> Any:
     if data not in members:
         raise CallError(
             "trace/unknown-member",
-            f"{_format_path(path, '')} is {data!r}, which is not a member of `{_describe(kind)}`",
+            f"{_format_path(path)} is {data!r}, which is not a member of `{_describe(kind)}`",
             why="The trace may have been made with other constants, or by another version of the spec.",
             instead=suggestion(data, members),
         )
@@ -323,12 +308,14 @@ def _decode_record(data: Any, kind: RecordType, path: str) -> Any:
     if issubclass(kind.cls, SystemWorld):  # traces of 0.3.0 lack these fields
         data = {"disk_losses": 0, "waited": [], "operations": [], **data}
     present = [name for name in data if name != "#meta"]
-    for name in [*(n for n in names if n not in present), *(n for n in present if n not in names)]:
-        is_missing = name in names
+    missing = [name for name in names if name not in present]
+    unknown = [name for name in present if name not in names]
+    if missing or unknown:
         raise CallError(
             "trace/fields",
-            f"{_format_path(path, '')} {'lacks' if is_missing else 'has'} the field `{name}`"
-            + (f" of `{kind}`" if is_missing else f", which `{kind}` does not have"),
+            f"{_format_path(path)} lacks the field `{missing[0]}` of `{kind}`"
+            if missing
+            else f"{_format_path(path)} has the field `{unknown[0]}`, which `{kind}` does not have",
             why="The trace may have been made by another version of the spec.",
             instead=f"The fields of `{kind}` are: {', '.join(f'`{n}`' for n in names) or 'none'}.",
         )
@@ -342,10 +329,8 @@ def _decode_record(data: Any, kind: RecordType, path: str) -> Any:
 def _decode_union(data: Any, kind: UnionType, path: str) -> Any:
     single = optional(kind)
     if isinstance(single, RecordType) and {name for name, _ in single.fields} == {"tag", "value"}:
-        try:
+        with suppress(CallError):
             return _decode(data, single, path)  # a record whose fields happen to be `tag` and `value`
-        except CallError:
-            pass
     tagged = isinstance(data, dict) and set(data) == {"tag", "value"} and isinstance(data["tag"], str)
     if tagged and (option := option_of_tag(kind, data["tag"])) is not None:
         return _decode_tagged(data, option, path)
@@ -356,7 +341,7 @@ def _decode_union(data: Any, kind: UnionType, path: str) -> Any:
     if isinstance(data, dict) and "tag" in data and option_of_tag(kind, str(data["tag"])) is None:
         raise CallError(
             "trace/unknown-tag",
-            f"{_format_path(path, '')} has the tag {data['tag']!r}, which is not an option of `{kind}`",
+            f"{_format_path(path)} has the tag {data['tag']!r}, which is not an option of `{kind}`",
             instead=suggestion(str(data["tag"]), tags(kind)),
         )
     if is_plain(kind) or is_guessed(kind):  # a log, or a writer that had inferred only one option
@@ -384,18 +369,26 @@ def _unwrap(data: Any, mark: str, kind: FiniteType, path: str) -> list[Any]:
     return list(_reject(data, kind, path))
 
 
-def _decode_pairs(data: Any, kind: FiniteType, path: str) -> list[tuple[int, tuple[Any, Any]]]:
+def _decode_entries(
+    data: Any, kind: MapType | BagType, key_kind: FiniteType, value_kind: FiniteType, path: str
+) -> dict[Any, Any]:
+    """Decode the keys and values of a map, or the members and counts of a bag."""
     pairs = _unwrap(data, "#map", kind, path)
     if not all(isinstance(pair, list) and len(pair) == 2 for pair in pairs):
         _reject(data, kind, path)
-    return [(index, (pair[0], pair[1])) for index, pair in enumerate(pairs)]
+    noun = "key" if isinstance(kind, MapType) else "member"
+    keys = [_decode(key, key_kind, f"{path}[{noun} {n}]") for n, (key, _) in enumerate(pairs)]
+    return {
+        key: _decode(value, value_kind, f"{path}[{key!r}]")
+        for key, (_, value) in zip(_require_unique(keys, path), pairs, strict=True)
+    }
 
 
 def _require_unique(items: list[Any], path: str) -> list[Any]:
     if len(set(items)) != len(items):
         raise CallError(
             "trace/repeated",
-            f"{_format_path(path, '')} contains a member or key more than once",
+            f"{_format_path(path)} contains a member or key more than once",
             instead="Remove the duplicates.",
         )
     return items
@@ -409,7 +402,7 @@ def _reject(data: Any, kind: FiniteType, path: str) -> Any:
     text = repr(data)
     raise CallError(
         "trace/bad-value",
-        f"{_format_path(path, '')} is {clip(text, 60)}, which is not JSON for: {_describe(kind)}",
+        f"{_format_path(path)} is {clip(text, 60)}, which is not JSON for: {_describe(kind)}",
         why="Each type has exactly one JSON encoding.",
         instead=f'See {MANUAL}/results.md, "Values".',
     )

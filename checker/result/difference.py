@@ -34,7 +34,7 @@ FAULTS = ("timeouts", "crashes", "lossy", "duplicating")
 """The constants that turn on the standard faults."""
 
 MORE_STATES = 10_000_000
-"""A budget that is larger than all of the comparison's own."""
+"""The --max-states that a report suggests. It exceeds every default budget of a comparison."""
 
 
 @frozen
@@ -369,7 +369,7 @@ class Difference(InNotebook):
 
     @property
     def open_points(self) -> tuple[OpenPoint, ...]:
-        """The same, with what to do about each."""
+        """The reasons why the comparison is inconclusive, each with a location and the next command."""
         places = dict(self.places)
         return tuple(
             OpenPoint(text, at if isinstance(at, Location) else places.get(at, places.get("")), command)
@@ -385,7 +385,7 @@ class Difference(InNotebook):
         values = {key: value for key, value in constants if key.isidentifier()}
         given = (text for text in self.arguments[2:] if text.partition("=")[0] not in values)
         assignments = (*given, *(f"{key}={value}" for key, value in values.items()))
-        versions = self.arguments[name != "diff" : 2]
+        versions = self.arguments[:2] if name == "diff" else self.arguments[1:2]
         return name, *versions, *(part for text in assignments for part in ("-c", text)), *options
 
     def _list_weakenings(self) -> Iterator[tuple[str, Location | str, tuple[str, ...]]]:
@@ -442,14 +442,12 @@ class Difference(InNotebook):
         ]
         widen = self._command("diff", constants=off) if off else self._command("explore")
         for line in self.unrun:
-            subject = "the deleted" if line.is_old else "the changed"
-            yield (
-                f"{subject} `{line.text}` never ran{' in the old version' if line.is_old else ''}",
-                line.at,
-                widen,
-            )
-        for name in self.stalls[:1]:
-            text = f"even without faults, only the old version always reaches the goal {name}; declare it if it matters"
+            if line.is_old:
+                yield f"the deleted `{line.text}` never ran in the old version", line.at, widen
+            else:
+                yield f"the changed `{line.text}` never ran", line.at, widen
+        if self.stalls:
+            text = f"even without faults, only the old version always reaches the goal {self.stalls[0]}; declare it if it matters"
             yield text, "", self._command("diff", "--verbose")
         for name in self.volatile:
             command = self._command("diff", constants=[("crashes", 1), ("restarts", True)])
@@ -488,15 +486,19 @@ def classify_outcome(
     To count as lost, a property need not be fully checked in the old version: it is enough that no violation
     exists up to the depth of the new counterexample.
     """
-    if old is None or new is None:
-        if new is None:
-            return "removed"
-        return "added" if new.holds else "added and violated" if _is_violated(new) else "undecided"
+    if new is None:
+        return "removed"
+    if old is None:
+        if new.holds:
+            return "added"
+        return "added and violated" if _is_violated(new) else "undecided"
     if new.holds:
-        return "gained" if _is_violated(old) else "vacuous" if untested else "kept"
-    if new.verdict.evidence is not Evidence.VIOLATED:
+        if _is_violated(old):
+            return "gained"
+        return "vacuous" if untested else "kept"
+    if not _is_violated(new):
         return "undecided"
-    if old.verdict.evidence is Evidence.VIOLATED:
+    if _is_violated(old):
         return "violated in both"
     return "lost" if old.holds or _is_searched_as_deep(old, new) else "violated"
 

@@ -290,6 +290,4 @@ class Result(InNotebook):
         return f"{self.spec}: {self.verdict}" + (f": {failing}" if failing else "")
 
     def __repr__(self) -> str:
-        failing = ", ".join(p.title for p in self.violated)
-        suffix = f": {failing}" if failing else ""
-        return f"<Result of {self.spec}: {self.verdict}{suffix}>"
+        return f"<Result of {self}>"

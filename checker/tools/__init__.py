@@ -1,1 +1,1 @@
-"""What the other commands do. A folder or module has the name of its command."""
+"""The logic behind commands such as `diff`, `mutate` and `matrix`. Most modules are named after their command."""

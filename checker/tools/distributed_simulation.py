@@ -8,6 +8,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from math import ceil
 
 from attrs import evolve, frozen
 
@@ -80,7 +81,7 @@ def simulate_on_cluster(
 def split_request(request: SimulationRequest, max_batches: int) -> Sequence[SimulationRequest]:
     """Split a simulation into at most `max_batches` requests, in walk order."""
     walks = request.walks
-    size = -(-walks.behaviours // max_batches)
+    size = ceil(walks.behaviours / max_batches)
     parts = [
         Walks(min(size, walks.behaviours - before), walks.depth, before)
         for before in range(0, walks.behaviours, size)

@@ -86,9 +86,8 @@ def difference(expected: Expected, result: Result) -> str | None:
     """Describe how a result differs from the manifest; None if it matches."""
     for aspect, wanted, actual in _expected_and_actual(expected, result):
         if wanted != actual:
-            return f"{aspect}: expected {wanted}, found {actual}" + (
-                f" ({result.stopped})" if result.stopped else ""
-            )
+            stopped = f" ({result.stopped})" if result.stopped else ""
+            return f"{aspect}: expected {wanted}, found {actual}{stopped}"
     return None
 
 

@@ -24,20 +24,18 @@ _INSTEAD_OF_METHOD = {
     ("frozenset", "append"): "A set is immutable, and has no order: write s.members | {x}.",
     ("frozenset", "update"): "A set is immutable: write s.members | others.",
     ("frozenset", "clear"): "A set is immutable: write frozenset().",
-    (
-        "frozenset",
-        "pop",
-    ): "A set has no first member: let a parameter of the action range over it with one_of.",
+    ("frozenset", "pop"): (
+        "A set has no first member: let a parameter of the action range over it with one_of."
+    ),
     ("tuple", "append"): "A sequence is immutable: write (*s.items, x).",
     ("tuple", "add"): "A sequence is immutable: write (*s.items, x).",
     ("tuple", "extend"): "A sequence is immutable: write s.items + others.",
     ("tuple", "insert"): "A sequence is immutable: write (*s.items[:i], x, *s.items[i:]).",
     ("tuple", "remove"): "A sequence is immutable: write tuple(y for y in s.items if y != x).",
     ("tuple", "pop"): "A sequence is immutable: write s.items[0] for the first, s.items[1:] for the rest.",
-    (
-        "Map",
-        "pop",
-    ): "Keys cannot be removed from a map: store a value that means absent, as in s.table.set(key, None).",
+    ("Map", "pop"): (
+        "Keys cannot be removed from a map: store a value that means absent, as in s.table.set(key, None)."
+    ),
     ("Map", "setdefault"): "A map has a value for each key from the start: read s.table[key].",
     ("Bag", "append"): "Write bag.add(x), which returns a new bag.",
 }

@@ -128,7 +128,8 @@ class LoopDetector:
             return self._step_tracer
         if not is_spec_file(code.co_filename):
             generated = code.co_filename.startswith(("<attrs generated", "<string>"))  # methods of records
-            self._impure_calls += not (generated or _is_pure(frame.f_globals.get("__name__")))
+            if not (generated or _is_pure(frame.f_globals.get("__name__"))):
+                self._impure_calls += 1
             return None
         self._globals[code] = frame.f_globals
         frame.f_trace_opcodes = _STEP == "opcode"

@@ -52,6 +52,15 @@ def _in_state(state: State, error: SpecError) -> SpecError:
     return error
 
 
+def _state_note(declaration: Declaration, state: State) -> str:
+    return f"It happened in the state {show(ProcessView(declaration).visible(state))}."
+
+
+def _call_arguments(declaration: Declaration, state: State | None, arguments: Arguments) -> Arguments:
+    """Return the arguments of an action's function. An @initial method gets no state."""
+    return (declaration.model, *arguments) if state is None else (declaration.model, state, *arguments)
+
+
 def _format_exception(error: Exception) -> str:
     """Format an exception as Python does. Some, such as a bare `assert`, have no message."""
     return f"{type(error).__name__}: {error}".removesuffix(": ")
@@ -222,7 +231,7 @@ def predicate_raised(
             why="A predicate is True or False in every reachable state.",
             instead=advice(error) or "Guard the expression: `x is None or ...`.",
             at=place_of(error) or source.at_function(prop.function),
-            notes=(f"It happened in the state {show(ProcessView(declaration).visible(states[-1]))}.",),
+            notes=(_state_note(declaration, states[-1]),),
         ),
     )
 
@@ -236,7 +245,7 @@ def undecided(declaration: Declaration, prop: Property, states: tuple[State, ...
         "outlives the call.",
         instead="Compute the answer from the state; record any history it needs in the state.",
         at=source.at_function(prop.function),
-        notes=(f"It happened in the state {show(ProcessView(declaration).visible(states[-1]))}.",),
+        notes=(_state_note(declaration, states[-1]),),
     )
 
 
@@ -260,7 +269,6 @@ def wrong_type(
 ) -> SpecError:
     """Return the error for an action that returned something other than a state."""
     expected = declaration.state.cls.__name__
-    call_arguments = (declaration.model, *(() if state is None else (state,)), *arguments)
     hint = "a value" if isinstance(value, bool) or not attrs.has(type(value)) else "a record"
     return SpecError(
         "action/wrong-type",
@@ -270,7 +278,7 @@ def wrong_type(
         instead=f"Return one {expected}, and let a parameter of the action range over the choices."
         if isinstance(value, list | tuple | set | frozenset)
         else f"Return evolve(s, ...) or a new {expected}(...).",
-        at=source.at_last_line(action.function, *call_arguments),
+        at=source.at_last_line(action.function, *_call_arguments(declaration, state, arguments)),
         notes=_context_notes(declaration, state, arguments, action),
     )
 
@@ -295,7 +303,7 @@ def outside_type(
         if field != "nodes":
             instead = "Fix the value, or the types in the brackets after NodeProtocol and Cluster."
     if action is not None:
-        call_arguments = (declaration.model, *(() if state is None else (state,)), *arguments)
+        call_arguments = _call_arguments(declaration, state, arguments)
         at = source.at_last_line(action.function, *call_arguments, of=producer) or at
     return SpecError(
         "state/wrong-type" if fault.bound is None else "state/outside-bounds",
@@ -318,8 +326,7 @@ def unhashable(
         python_class(declaration.state.cls), path.lstrip(".").partition(".")[0].partition("[")[0]
     )
     if action is not None:
-        call_arguments = (declaration.model, *(() if before is None else (before,)), *arguments)
-        at = source.at_last_line(action.function, *call_arguments) or at
+        at = source.at_last_line(action.function, *_call_arguments(declaration, before, arguments)) or at
     kind = type(culprit).__name__
     instead = {"list": "tuple(...)", "set": "frozenset(...)", "dict": "Map(...)"}.get(kind)
     return SpecError(

@@ -168,7 +168,7 @@ if sys.version_info >= (3, 12):
         return None
 
     def _update_events() -> None:
-        """Events slow down every thread, so they are on only while a request waits.  A repeated request heals a race."""
+        """Events slow down every thread, so they are on only while a request waits.  If two threads race here, the next request fixes it."""
         if (tool := _tool()) is not None:
             waiting = any(not request._is_main for request in tuple(_pending))
             sys.monitoring.set_events(tool, sum(_EVENTS) if waiting else 0)

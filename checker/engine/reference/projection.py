@@ -60,7 +60,9 @@ def view_of(fields: Collection[str], select: Callable[[list[str]], list[str]] = 
 class Graph:
     """The steps of a model, computed once and on demand for at most `limit` states."""
 
-    def __init__(self, declaration: Declaration, limit: int, stopped: Callable[[], bool] = bool) -> None:
+    def __init__(
+        self, declaration: Declaration, limit: int, stopped: Callable[[], bool] = lambda: False
+    ) -> None:
         self.declaration, self.limit, self._stopped = declaration, limit, stopped
         self.system = ReferenceSystem(declaration)
         self.depths: dict[State, int] = {}
@@ -100,7 +102,8 @@ class Graph:
     def states(self) -> Iterator[State]:
         """Yield the reachable states breadth first, each before it is expanded. Raises TooLarge."""
         self.depths = depths = {move.state: 0 for move in self.moves(None)}
-        for state in (queue := list(depths)):
+        queue = list(depths)
+        for state in queue:
             yield state
             for move in self.moves(state):
                 if move.state not in depths:

@@ -337,7 +337,7 @@ def _user_frames(top: FrameType, base: FrameType | None) -> list[FrameType] | No
     while frame is not None and frame is not base:
         frames.append(frame)
         file = frame.f_code.co_filename
-        if is_spec_file(file) or callee == subprocess.__file__ != file:
+        if is_spec_file(file) or (callee == subprocess.__file__ and file != callee):
             count = len(frames)
         frame, callee = frame.f_back, file
     return None if frame is None else frames[:count]
