@@ -169,4 +169,4 @@ def _cut_to_difference(*values: Any) -> Iterator[str]:
 
 def _count_shared(first: Any, second: Any) -> int:
     """Return how much of a common prefix can be left out."""
-    return max(len(commonprefix([first, second])) - CONTEXT, 0)
+    return max(len(commonprefix([first, second])) - CONTEXT, 0)  # noqa: RUF071 - these are not paths
