@@ -13,7 +13,7 @@ from hypothesis import HealthCheck, settings
 
 from checker.cli import watch
 from checker.cli.streams import GC_THRESHOLD
-from checker.frontend.owners import location_of
+from checker.lang.owners import location_of
 from checker.library.imports import finder
 from checker.library.separation import remove_modules
 

@@ -24,10 +24,10 @@ from checker.frontend.declared import Action, Declaration
 from checker.frontend.display.changes import ABSENT, Change, changes
 from checker.frontend.display.show import show
 from checker.frontend.lowering.lowered import lowering_of
-from checker.frontend.owners import Owner, owner_of_class
 from checker.frontend.reader import written_types
 from checker.lang.freezing import thaw
 from checker.lang.model import constants_of, identify
+from checker.lang.owners import Owner, owner_of_class
 from checker.library.discovery import is_broken, is_concrete
 from checker.result.exploration import Move
 from checker.result.trace import Decisive

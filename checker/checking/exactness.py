@@ -20,11 +20,11 @@ from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import ProcessView, format_place
 from checker.frontend.lint import diagnose
 from checker.frontend.lowering.lowered import Lowering, lowering_of
-from checker.frontend.owners import is_within
 from checker.frontend.reader import is_isolated
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError
+from checker.lang.owners import is_within
 from checker.lang.plain import is_mutable, python_class
 from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import FiniteType, MapType, RecordType, SeqType

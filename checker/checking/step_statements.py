@@ -19,11 +19,11 @@ from checker.frontend.display.changes import changes, is_within
 from checker.frontend.display.process_view import format_place
 from checker.frontend.display.show import entries_of, show
 from checker.frontend.lowering.lowered import lowering_of
-from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model
+from checker.lang.owners import is_spec_file
 from checker.lang.plain import field_names
 from checker.lang.tracing import call_traced
 from checker.lang.values import Map

@@ -18,11 +18,11 @@ from checker.engine.asyncio.tables import Tables
 from checker.engine.reference.clocks import CLOCK, find_services
 from checker.frontend.display.process_view import format_place
 from checker.frontend.orders import BUILT_SET
-from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.frontend.processes import REQUESTED
 from checker.lang import source
 from checker.lang.bounds import Crashes
 from checker.lang.errors import Location, SpecError, counted, suggestion
+from checker.lang.owners import Owner, is_spec_file, owner_of
 from checker.lang.processes import Service
 from checker.lang.thawed import Iteration
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode

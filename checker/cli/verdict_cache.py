@@ -26,9 +26,9 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
-from checker.frontend.owners import Owner, location_of, owner_of
 from checker.frontend.reader import declared_class
 from checker.lang.model import Model
+from checker.lang.owners import Owner, location_of, owner_of
 from checker.library.dependencies import Dependencies
 from checker.library.imports import ROOT
 from checker.library.inputs import Aspect, Input

@@ -56,13 +56,13 @@ from checker.compiler.sources import MISSING, Source
 from checker.compiler.unit import Unit
 from checker.frontend.adapter import HANDLERS
 from checker.frontend.lowering import support
-from checker.frontend.owners import is_user_function
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Errors, InternalError, Location, QuorateError, SpecError
 from checker.lang.extensions import is_larger_record
 from checker.lang.hints import Place
 from checker.lang.introspection import is_record_class, signature
 from checker.lang.node_steps import STEPS
+from checker.lang.owners import is_user_function
 from checker.lang.plain import python_class
 from checker.lang.source import at_function, at_parameter, at_returns
 from checker.lang.types import FiniteType, IntType, SeqType, TupleType, UnionType

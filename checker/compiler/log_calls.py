@@ -18,7 +18,7 @@ from checker.compiler.errors import subset_error
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.scope import Scope
 from checker.compiler.type_table import is_hand_written
-from checker.frontend.owners import is_user_class
+from checker.lang.owners import is_user_class
 from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
 

@@ -16,7 +16,7 @@ from checker.compiler.ir.typing import is_open, is_subtype, options
 from checker.compiler.reads import read_reference
 from checker.compiler.scope import Scope
 from checker.compiler.sharing import inner_classes, reference_to, sources_of
-from checker.frontend.owners import is_user_function
+from checker.lang.owners import is_user_function
 from checker.lang.types import NOTHING, FiniteType, NoneType, RecordType
 
 ORIGINAL = "%original"

@@ -20,7 +20,6 @@ from checker.compiler.type_table import TypeArguments
 from checker.frontend.compile_time import is_computed, is_pure
 from checker.frontend.definitions import definition, matches_file
 from checker.frontend.lowering.lowered import lowering_of
-from checker.frontend.owners import is_quorate_module, is_user_function
 from checker.frontend.references import MISSING as MISSING
 from checker.frontend.references import lookup, static_value
 from checker.lang import source
@@ -28,6 +27,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import Location
 from checker.lang.hints import Place, evaluate_hint
 from checker.lang.introspection import type_parameters_in_scope
+from checker.lang.owners import is_quorate_module, is_user_function
 
 
 @frozen(eq=False)

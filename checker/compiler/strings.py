@@ -24,7 +24,7 @@ from checker.compiler.ir.nodes import BOOL, Equal, Expr, Literal, Stuck
 from checker.compiler.ir.typing import is_string, join_all, options
 from checker.compiler.scope import Scope
 from checker.frontend.compile_time import is_pure
-from checker.frontend.owners import is_user_class
+from checker.lang.owners import is_user_class
 from checker.lang.plain import is_text, text_class
 from checker.lang.types import BoolType, EnumType, FiniteType, IntType, NoneType
 

@@ -22,11 +22,11 @@ from checker.compiler.ir.nodes import INT
 from checker.compiler.ir.typing import is_named_tuple, is_string, join_all, options
 from checker.frontend.classes import user_classes
 from checker.frontend.compile_time import find_class_hook
-from checker.frontend.owners import is_generated, is_user_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import Place, substitute
 from checker.lang.introspection import is_plain_class
+from checker.lang.owners import is_generated, is_user_class
 from checker.lang.plain import field_names, is_guessed, is_plain, python_class
 from checker.lang.resolve import Resolver
 from checker.lang.shared import Shared

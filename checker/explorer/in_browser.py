@@ -24,9 +24,9 @@ from checker.engine.search.budget import Progress
 from checker.explorer.explorer import REQUESTS, Explorer
 from checker.explorer.links import LinkedTrace, decode_link, encode_link
 from checker.explorer.trace_conversion import steps_of_trace
-from checker.frontend.owners import location_of
 from checker.lang.errors import CallError, Problem, QuorateError, counted
 from checker.lang.model import Model
+from checker.lang.owners import location_of
 from checker.library.constants import instantiate
 from checker.library.discovery import file_and_name, find, is_path, load_file
 from checker.library.imports import ROOT

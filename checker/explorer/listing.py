@@ -12,10 +12,10 @@ from typing import Any, cast
 
 from checker.explorer.simulator import Simulator, TraceState
 from checker.frontend.display.process_view import ProcessView, ShownProcess, locate_await
-from checker.frontend.owners import is_quorate_module
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location
+from checker.lang.owners import is_quorate_module
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 

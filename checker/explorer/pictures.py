@@ -19,11 +19,11 @@ from checker.explorer.captions import build_step, find_hook, format_text
 from checker.explorer.simulator import TraceState, fold
 from checker.frontend.adapter import THAW_STEP
 from checker.frontend.display.show import show
-from checker.frontend.owners import is_quorate_module
 from checker.lang.introspection import is_named_tuple, signature
 from checker.lang.model import Model, constants_of
 from checker.lang.node_handlers import parts_of
 from checker.lang.node_picture import draw_nodes
+from checker.lang.owners import is_quorate_module
 from checker.lang.values import Map, Sort, number_of
 from checker.lang.views import (
     Banner,

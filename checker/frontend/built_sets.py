@@ -19,8 +19,8 @@ from typing import Any, NamedTuple, cast
 from checker.frontend.confinement.barrier import active, lock
 from checker.frontend.confinement.objects import is_salted
 from checker.frontend.orders import Order
-from checker.frontend.owners import is_spec_file, is_user_function
 from checker.lang import source
+from checker.lang.owners import is_spec_file, is_user_function
 from checker.lang.source import nested_code
 from checker.lang.thawed import ThawedFrozenSet, list_unwatched, while_unchanged
 from checker.lang.values import Sort

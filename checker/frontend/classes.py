@@ -9,10 +9,10 @@ from enum import Enum
 from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
 from typing import Any
 
-from checker.frontend.owners import is_generated, is_user_class
 from checker.lang.former_names import aliases_in
 from checker.lang.introspection import own_attributes
 from checker.lang.model import Choice
+from checker.lang.owners import is_generated, is_user_class
 from checker.lang.shared import FieldOfClass
 from checker.lang.values import Sort
 from checker.lang.wrappers import strip_wrappers

@@ -18,12 +18,12 @@ from typing import Any, get_origin
 import attrs
 
 from checker.frontend.classes import user_classes
-from checker.frontend.owners import is_generated, is_trusted_module, is_user_class, is_user_function
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.held_values import list_held
 from checker.lang.hints import field_hints, members, strip_annotated
 from checker.lang.introspection import is_record_class
+from checker.lang.owners import is_generated, is_trusted_module, is_user_class, is_user_function
 from checker.lang.plain import field_names, is_mutable_value
 from checker.lang.shared import NO_DEFAULT, Each, FieldOfClass, Shared, default_of, each
 from checker.lang.values import Bag, Map, Sort

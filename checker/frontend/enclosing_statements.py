@@ -9,8 +9,8 @@ import ast
 from functools import lru_cache
 from types import FrameType
 
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
+from checker.lang.owners import Owner, owner_of
 
 MAX_ATTEMPTS = 32
 """A loop over a longer `range` counts as polling if it can end early."""

@@ -22,8 +22,8 @@ from typing import Any
 
 from checker.frontend.built_sets import Extension, call_hook
 from checker.frontend.orders import Order
-from checker.frontend.owners import is_user_class, is_user_function
 from checker.lang.hints import memoize
+from checker.lang.owners import is_user_class, is_user_function
 from checker.lang.thawed import ThawedDict, members_of
 from checker.lang.values import Bag, Map, identity_uses
 

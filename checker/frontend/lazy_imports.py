@@ -10,7 +10,7 @@ import sys
 import types
 from contextlib import suppress
 
-from checker.frontend.owners import Owner, owner_of_module
+from checker.lang.owners import Owner, owner_of_module
 
 PLACEHOLDER: type | None = getattr(types, "LazyImportType", None)
 

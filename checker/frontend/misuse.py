@@ -9,12 +9,12 @@ from traceback import extract_tb
 from typing import Any
 
 from checker.frontend.lowering.lowered import GUARD
-from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, MisuseError, Problem
 from checker.lang.freezing import HeldTwice, Misfit, UnknownField
 from checker.lang.introspection import own_annotations
 from checker.lang.model import ROLE
+from checker.lang.owners import is_spec_file
 from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType

@@ -14,9 +14,9 @@ from math import prod
 from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
-from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location
+from checker.lang.owners import is_spec_file
 from checker.lang.thawed import TIED, Iteration
 from checker.lang.types import FiniteType
 

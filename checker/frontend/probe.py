@@ -17,10 +17,10 @@ from typing import Any
 
 from checker.frontend.declared import Action, Declaration
 from checker.frontend.marks import marked_methods
-from checker.frontend.owners import is_user_function
 from checker.frontend.parameters import Parameter
 from checker.frontend.walker import Origin, Walker
 from checker.lang.guesses import Guesses, Outgrown
+from checker.lang.owners import is_user_function
 from checker.lang.source import nested_code
 from checker.lang.types import Guess
 from checker.lang.values import order

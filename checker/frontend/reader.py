@@ -44,7 +44,6 @@ from checker.frontend.lazy_imports import resolve_lazy_imports
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked, marked_methods, owner_of, roles_in
 from checker.frontend.network_lemmas import proof_fields_in
-from checker.frontend.owners import is_spec_code
 from checker.frontend.parameters import Signature, parameters_of
 from checker.frontend.probe import probe
 from checker.frontend.processes import is_lowering_obstacle, is_lowering_optional
@@ -58,6 +57,7 @@ from checker.lang.guesses import Guesses, Observed, guesses_for
 from checker.lang.hints import Place, sort_sizes, substitute, type_arguments
 from checker.lang.introspection import is_plain_class, is_record_class, own_annotations, signature
 from checker.lang.model import Model, Role, constants_of
+from checker.lang.owners import is_spec_code
 from checker.lang.plain import field_names, is_guessed, is_mutable, is_plain, python_class
 from checker.lang.records import is_frozen
 from checker.lang.resolve import Resolver

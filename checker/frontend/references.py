@@ -15,8 +15,8 @@ from typing import Any
 from attrs import frozen
 
 from checker.frontend.bytecode import Reference, names_in, scan
-from checker.frontend.owners import is_trusted_module
 from checker.lang.closures import OWN_CLASS
+from checker.lang.owners import is_trusted_module
 
 
 @frozen

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from typing import Any
 
 from checker.frontend.bytecode import names_in
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.hints import field_hints
+from checker.lang.owners import Owner, owner_of
 from checker.lang.processes import LOCAL_METHOD
 
 _WAITS = frozenset({"sleep", "step", "until"})

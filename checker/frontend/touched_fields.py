@@ -21,10 +21,10 @@ import attrs
 
 from checker.frontend.bytecode import names_in
 from checker.frontend.definitions import body_nodes, matches_file
-from checker.frontend.owners import is_generated
 from checker.frontend.references import lookup
 from checker.lang import source
 from checker.lang.hints import memoize
+from checker.lang.owners import is_generated
 from checker.lang.plain import field_names
 
 _REFLECTION = frozenset({"locals", "vars", "super", "f_locals", "eval", "exec"})

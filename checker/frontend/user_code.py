@@ -11,9 +11,9 @@ from collections.abc import Iterable
 from types import FunctionType, ModuleType
 from typing import Any
 
-from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
 from checker.frontend.walker import Origin, Walker
 from checker.lang.held_values import list_held
+from checker.lang.owners import Owner, owner_of, owner_of_class, owner_of_module
 
 MODULE = "module "
 """The prefix of a fact that names a module whose code has run, although no other module leads to it."""

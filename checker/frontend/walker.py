@@ -25,19 +25,19 @@ from attrs import frozen
 from checker.frontend.bytecode import Reference, scan
 from checker.frontend.classes import user_classes
 from checker.frontend.confinement.objects import attributes_of, native_base
-from checker.frontend.owners import (
-    is_generated,
-    is_quorate_module,
-    is_trusted_module,
-    is_user_class,
-    is_user_function,
-)
 from checker.frontend.references import MISSING, resolve
 from checker.lang.errors import Location
 from checker.lang.held_values import list_attached, list_enclosed, list_held
 from checker.lang.hints import is_alias
 from checker.lang.introspection import is_plain_class, own_attributes
 from checker.lang.model import Universe
+from checker.lang.owners import (
+    is_generated,
+    is_quorate_module,
+    is_trusted_module,
+    is_user_class,
+    is_user_function,
+)
 from checker.lang.plain import field_names
 from checker.lang.shared import default_of
 from checker.lang.source import origin_of

@@ -23,7 +23,7 @@ from typing import Any
 from attrs import define, field
 
 from checker.frontend.bytecode import names_in, scan
-from checker.frontend.owners import Owner, adopt, file_of, is_spec_code, location_of, owner_of
+from checker.lang.owners import Owner, adopt, file_of, is_spec_code, location_of, owner_of
 from checker.library.imports import PACKAGES, finder
 from checker.library.inputs import Aspect, Input
 from checker.library.interception import (

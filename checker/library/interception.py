@@ -19,7 +19,7 @@ from typing import Any
 
 from attrs import define
 
-from checker.frontend.owners import Owner, file_of, is_spec_code, owner_of
+from checker.lang.owners import Owner, file_of, is_spec_code, owner_of
 
 Target = tuple[Any, str]
 """A module or class, and the name of a function in it."""

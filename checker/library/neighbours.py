@@ -18,8 +18,8 @@ from functools import lru_cache
 from importlib.machinery import FrozenImporter, PathFinder
 from pathlib import Path
 
-from checker.frontend.owners import Owner, location_of, owner_of, owner_of_module
 from checker.lang.errors import Location, SpecError
+from checker.lang.owners import Owner, location_of, owner_of, owner_of_module
 from checker.library.imports import ALIAS, PACKAGES
 from checker.library.separation import remove_modules
 

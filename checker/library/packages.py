@@ -11,7 +11,7 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any
 
-from checker.frontend.owners import Owner, location_of, owner_of_module
+from checker.lang.owners import Owner, location_of, owner_of_module
 from checker.library.neighbours import list_imports
 from checker.result.result import Package
 

@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from types import FunctionType, ModuleType
 from typing import Any
 
-from checker.frontend.owners import Owner, owner_of_module
+from checker.lang.owners import Owner, owner_of_module
 from checker.lang.wrappers import strip_wrappers
 from checker.library.dependencies import Dependencies
 from checker.library.imports import finder, forget_fallbacks

@@ -18,7 +18,7 @@ from importlib.util import cache_from_source, resolve_name
 from types import CodeType, FrameType, ModuleType
 
 from checker.files.text import detect_encoding
-from checker.frontend.owners import Owner, file_of, is_within, owner_of
+from checker.lang.owners import Owner, file_of, is_within, owner_of
 from checker.library.imports import SameName, find_source, finder, is_own
 from checker.library.interception import IMPORT, Call, intercepting, spec_frame
 

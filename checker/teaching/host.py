@@ -23,9 +23,9 @@ from pathlib import Path
 from types import FrameType, ModuleType
 from typing import Any, BinaryIO, NoReturn
 
-from checker.frontend.owners import Owner, owner_of, owner_of_module
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
+from checker.lang.owners import Owner, owner_of, owner_of_module
 from checker.library.constants import instantiate
 from checker.library.discovery import find, load_file
 from checker.teaching.guard import Forbidden, install_guard

@@ -28,9 +28,9 @@ from checker.explorer.site import IMPORTABLE, Site
 from checker.explorer.site_index import html_page, render_prose
 from checker.files.archives import pack_files
 from checker.frontend.constants import defaults_of
-from checker.frontend.owners import Owner, owner_of_module
 from checker.lang.errors import CallError, QuorateError
 from checker.lang.guesses import restart_if_outgrown
+from checker.lang.owners import Owner, owner_of_module
 from checker.library.constants import format_changed_constants
 from checker.library.discovery import (
     Entry,

@@ -12,7 +12,7 @@ from importlib.util import resolve_name
 from itertools import accumulate
 from pathlib import Path
 
-from checker.frontend.owners import Owner, owner_of
+from checker.lang.owners import Owner, owner_of
 from checker.library.discovery import file_and_name, find
 from checker.teaching.wire import find_modules
 

@@ -16,8 +16,8 @@ from typing import Any
 import attrs
 
 from checker.frontend.display.show import show
-from checker.frontend.owners import Owner, owner_of_module
 from checker.lang.introspection import is_record_class
+from checker.lang.owners import Owner, owner_of_module
 from checker.lang.plain import build, field_names
 from checker.lang.thawed import class_of, members_of
 from checker.lang.values import Bag, Map, Sort, number_of

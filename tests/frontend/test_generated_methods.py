@@ -9,9 +9,9 @@ import pytest
 
 from checker.compiler.type_table import is_hand_written
 from checker.frontend.classes import declared_attributes
-from checker.frontend.owners import is_user_function
 from checker.lang import frozen
 from checker.lang.introspection import own_attributes
+from checker.lang.owners import is_user_function
 
 DECORATORS = {
     "frozen": frozen,

@@ -6,7 +6,7 @@ from pathlib import Path
 import attrs
 import pytest
 
-from checker.frontend.owners import is_spec_file
+from checker.lang.owners import is_spec_file
 
 ROOT = Path(__file__).resolve().parents[2]
 

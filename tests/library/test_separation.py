@@ -3,7 +3,7 @@
 import sys
 from types import ModuleType
 
-from checker.frontend.owners import is_user_function
+from checker.lang.owners import is_user_function
 from checker.library.separation import rename_module
 
 

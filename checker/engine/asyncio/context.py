@@ -16,12 +16,12 @@ from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.reach import find_objects_of_threads
 from checker.frontend.confinement.statics import Statics
 from checker.frontend.display.process_view import format_place
-from checker.frontend.owners import Owner, owner_of
 from checker.frontend.process_orders import SetHooks
 from checker.frontend.processes import skipped_pauses
 from checker.frontend.user_code import list_roots
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
+from checker.lang.owners import Owner, owner_of
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 
 

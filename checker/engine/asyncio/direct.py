@@ -25,10 +25,10 @@ from checker.engine.asyncio.snapshots import (
 from checker.engine.asyncio.step import Blocked, ProcessStep, Script, list_scripts
 from checker.frontend.confinement import sandbox
 from checker.frontend.display.show import call, show
-from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.introspection import signature
+from checker.lang.owners import Owner, is_spec_file, owner_of
 from checker.lang.processes import limit_sink, report_limit, scheduler, serving
 from checker.lang.thawed import Iteration
 

@@ -38,8 +38,8 @@ from checker.engine.asyncio.live_variables import list_live_locals
 from checker.engine.asyncio.snapshots import Path
 from checker.frontend.confinement.cells import count_holds
 from checker.frontend.confinement.objects import attributes_of, native_base
-from checker.frontend.owners import Owner, owner_of
 from checker.lang.hints import memoize
+from checker.lang.owners import Owner, owner_of
 from checker.lang.thawed import members_of
 from checker.lang.values import Bag, Map, Sort
 

@@ -21,7 +21,7 @@ from checker.engine.asyncio.run import EventKind, Run
 from checker.engine.asyncio.stacks import Stack, is_program, list_callers, list_frames, read_stack
 from checker.engine.asyncio.step import Script
 from checker.frontend.confinement.barrier import Abort
-from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_class
+from checker.lang.owners import Owner, is_spec_file, owner_of, owner_of_class
 from checker.lang.tracing import get_profiler, get_tracer, set_profiler, set_tracer
 
 MAX_MESSAGE = 160

@@ -20,8 +20,8 @@ from typing import Any
 from checker.engine.asyncio.heap import frame_of
 from checker.frontend.confinement.objects import attributes_of
 from checker.frontend.enclosing_statements import has_exit, list_enclosing_loops
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
+from checker.lang.owners import Owner, owner_of
 
 _MAX_WRAPPERS = 6
 """Maximum nesting of iterators, as in `enumerate(zip(a, b))`."""

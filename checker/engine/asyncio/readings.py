@@ -12,7 +12,7 @@ from collections.abc import Callable
 from types import CodeType
 from typing import Any, NoReturn
 
-from checker.frontend.owners import Owner, owner_of
+from checker.lang.owners import Owner, owner_of
 
 Site = tuple[CodeType, int]
 """A function and a line in it."""

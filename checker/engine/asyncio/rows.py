@@ -20,9 +20,9 @@ from checker.engine.asyncio.shared_state import Memo, Value, View
 from checker.engine.asyncio.snapshots import Path, Unstorable
 from checker.engine.asyncio.step import Blocked, Script, list_scripts
 from checker.frontend.display.process_view import format_place
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
+from checker.lang.owners import Owner, owner_of
 from checker.lang.processes import Service
 from checker.lang.types import Fault, Guess
 from checker.result.diagnostics import Diagnostic, WarningCode

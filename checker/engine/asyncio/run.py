@@ -35,9 +35,9 @@ from checker.engine.asyncio.step import Blocked, ProcessStep, Script, describe_a
 from checker.frontend.confinement.barrier import Abort, locate, refuse
 from checker.frontend.display.process_view import format_locals, format_place
 from checker.frontend.enclosing_statements import has_cleanup
-from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
+from checker.lang.owners import Owner, is_spec_file, owner_of, owner_of_class
 from checker.lang.processes import LOCAL_METHOD, Service, is_always_true, scheduler
 from checker.lang.tracing import get_profiler, set_profiler
 from checker.result.diagnostics import WarningCode

@@ -24,9 +24,9 @@ import attrs
 from checker.engine.asyncio.readings import Reading
 from checker.frontend.confinement.objects import IMMUTABLE, attributes_of, inherits, native_base, slots_of
 from checker.frontend.display.show import FrozenList
-from checker.frontend.owners import Owner, owner_of_class
 from checker.lang.hints import memoize
 from checker.lang.introspection import is_named_tuple
+from checker.lang.owners import Owner, owner_of_class
 from checker.lang.plain import build, field_names, record_class
 from checker.lang.records import is_frozen
 from checker.lang.thawed import Iteration, ThawedFrozenSet, ThawedSet, class_of, members_of

@@ -11,9 +11,9 @@ from typing import Any, NamedTuple
 
 from checker.frontend.display.process_view import format_place
 from checker.frontend.display.tasks import StackFrame
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, clip
+from checker.lang.owners import Owner, owner_of
 
 MAX_CODE = 64
 """Maximum length of a quoted line."""

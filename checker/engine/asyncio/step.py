@@ -27,9 +27,9 @@ from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.barrier import Abort, find_user_frame, locate, refuse
 from checker.frontend.display.process_view import format_place
 from checker.frontend.display.show import show
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError, counted
+from checker.lang.owners import Owner, owner_of
 from checker.lang.processes import Service, serving
 from checker.lang.thawed import Iteration
 from checker.lang.tracing import get_profiler, get_tracer, set_profiler, set_tracer

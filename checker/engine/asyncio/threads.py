@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from checker.engine.asyncio.loop import Loop, WaitKind
 from checker.engine.asyncio.step import ProcessStep
 from checker.frontend.confinement.barrier import refuse
-from checker.frontend.owners import Owner, owner_of
+from checker.lang.owners import Owner, owner_of
 
 
 class Job(NamedTuple):

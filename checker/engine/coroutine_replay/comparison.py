@@ -30,10 +30,10 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.bindings import ITEM, Path
 from checker.frontend.lowering.lowered import Await, Join, Lowering, ProcessStep, Resumption
-from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, MisuseError, SpecError
 from checker.lang.freezing import thaw
+from checker.lang.owners import Owner, is_spec_file, owner_of
 from checker.lang.plain import is_mutable_value
 from checker.lang.processes import Service, snapshot
 from checker.result.exploration import Move

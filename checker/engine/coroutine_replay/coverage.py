@@ -27,10 +27,10 @@ from checker.engine.coroutine_replay.paths import compare_path
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import State
 from checker.frontend.declared import Declaration
-from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
+from checker.lang.owners import is_spec_file
 from checker.lang.tracing import call_traced
 from checker.lang.wrappers import as_written
 from checker.result.exploration import Move

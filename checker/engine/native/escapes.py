@@ -21,9 +21,9 @@ from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.search_program import compile_for_search
 from checker.engine.search.system import State
 from checker.frontend.declared import Declaration
-from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location
+from checker.lang.owners import is_spec_file
 from checker.lang.types import IntType, SeqType, SetType
 from checker.result.diagnostics import Diagnostic, NoteCode
 

@@ -23,11 +23,11 @@ from typing import Any
 from checker.frontend.bytecode import names_in
 from checker.frontend.declared import Declaration
 from checker.frontend.definitions import matches_file
-from checker.frontend.owners import is_user_function
 from checker.frontend.parameters import Parameter
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.cluster import Cluster, RecordingCluster
+from checker.lang.owners import is_user_function
 from checker.lang.plain import options_of, python_class
 from checker.lang.protocol import HANDLERS
 from checker.lang.source import nested_code

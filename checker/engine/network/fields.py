@@ -12,12 +12,12 @@ from types import FunctionType
 from typing import Any, get_origin
 
 from checker.frontend.declared import STEPS, Declaration
-from checker.frontend.owners import is_user_function
 from checker.frontend.walker import Origin, Walker, attributes_read
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location
 from checker.lang.hints import readable_hints
+from checker.lang.owners import is_user_function
 from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType

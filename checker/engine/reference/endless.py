@@ -21,10 +21,10 @@ from typing import Any, get_origin
 import attrs
 from attrs import define, frozen
 
-from checker.frontend.owners import is_spec_file
 from checker.lang.errors import Location
 from checker.lang.hints import is_alias
 from checker.lang.model import Model
+from checker.lang.owners import is_spec_file
 from checker.lang.tracing import get_tracer, set_tracer
 from checker.lang.values import Bag, Map, Sort
 

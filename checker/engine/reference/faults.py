@@ -19,12 +19,12 @@ from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.display.process_view import ProcessView
 from checker.frontend.display.show import call, show
 from checker.frontend.misuse import at_declaration
-from checker.frontend.owners import is_spec_file, is_user_function
 from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import InternalError, Location, MisuseError, SpecError
 from checker.lang.node_handlers import parts_of
+from checker.lang.owners import is_spec_file, is_user_function
 from checker.lang.plain import python_class
 from checker.lang.protocol import NodeProtocol
 from checker.lang.types import Fault

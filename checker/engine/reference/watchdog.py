@@ -36,9 +36,9 @@ from checker.engine.reference.where_interrupted import (
 )
 from checker.engine.search.budget import INTERRUPTED, out_of_time
 from checker.engine.search.system import NO_MEMORY, OutOfBudget
-from checker.frontend.owners import is_spec_file
 from checker.frontend.probe import ending_probes_when
 from checker.lang.errors import SpecError
+from checker.lang.owners import is_spec_file
 from checker.result.diagnostics import Diagnostic, NoteCode, StopReason
 
 P = ParamSpec("P")

@@ -11,9 +11,9 @@ from attrs import frozen
 
 from checker.engine.reference.endless import EndlessLoop
 from checker.frontend.display.show import show
-from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
+from checker.lang.owners import is_spec_file
 
 MAX_VALUE_LENGTH = 1000
 """Maximum length of a formatted value; longer ones are truncated."""

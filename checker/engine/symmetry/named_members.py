@@ -29,13 +29,13 @@ from checker.frontend.bytecode import Reference, scan
 from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.inference.fields import Types, add_fields
 from checker.frontend.lowering.lowered import lowering_of
-from checker.frontend.owners import is_trusted_module, is_user_class, is_user_function
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import MISSING, resolve
 from checker.frontend.walker import Origin, Walker, attributes_read, contents
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.hints import is_alias
+from checker.lang.owners import is_trusted_module, is_user_class, is_user_function
 from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType, SortType

@@ -19,10 +19,10 @@ from checker.frontend.bytecode import Reference, names_in, scan
 from checker.frontend.classes import domains_of, unwrap
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked
-from checker.frontend.owners import is_quorate_module, is_user_class
 from checker.frontend.references import lookup, resolve
 from checker.frontend.walker import Namespace, Origin, Walker
 from checker.lang.errors import Errors, Location, SpecError
+from checker.lang.owners import is_quorate_module, is_user_class
 from checker.lang.processes import any_order, choose, step
 from checker.lang.temporal import until
 

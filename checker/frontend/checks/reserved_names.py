@@ -13,13 +13,13 @@ from typing import Any, get_origin
 
 from checker.frontend.classes import user_classes
 from checker.frontend.marks import Marked, role_of
-from checker.frontend.owners import is_user_class
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.hints import readable_hints
 from checker.lang.introspection import signature
 from checker.lang.node_handlers import is_generated_cluster
+from checker.lang.owners import is_user_class
 from checker.lang.protocol import NodeProtocol
 from checker.lang.world import World
 

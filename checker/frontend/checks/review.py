@@ -16,9 +16,9 @@ from checker.frontend.checks.unused import find_unused
 from checker.frontend.checks.value_classes import classes_of, value_notes
 from checker.frontend.classes import modules_of
 from checker.frontend.marks import Marked
-from checker.frontend.owners import is_user_class
 from checker.lang.errors import Errors, Problem
 from checker.lang.model import Model
+from checker.lang.owners import is_user_class
 from checker.lang.plain import python_class
 from checker.lang.types import FiniteType, RecordType
 

@@ -13,13 +13,13 @@ from typing import Any
 
 from checker.frontend.classes import modules_of, user_classes
 from checker.frontend.marks import list_service_lemmas, role_of
-from checker.frontend.owners import is_user_class
 from checker.frontend.references import static_value
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import records_in_type_arguments
 from checker.lang.hints import field_hints, type_arguments
 from checker.lang.model import Model, Universe
+from checker.lang.owners import is_user_class
 from checker.lang.plain import python_class
 from checker.lang.temporal import Always, Formula, Now
 from checker.lang.type_parts import all_parts

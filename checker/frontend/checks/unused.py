@@ -21,7 +21,6 @@ from checker.frontend.bytecode import names_in
 from checker.frontend.checks.node_protocols import format_annotation
 from checker.frontend.classes import domains_of, methods_in, modules_of, unwrap, user_classes
 from checker.frontend.marks import Marked, role_of
-from checker.frontend.owners import Owner, is_quorate_module, is_user_class, owner_of
 from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
@@ -34,6 +33,7 @@ from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
 from checker.lang.node_handlers import is_generated_cluster
+from checker.lang.owners import Owner, is_quorate_module, is_user_class, owner_of
 from checker.lang.protocol import HANDLERS, C, M, NodeProtocol, T
 from checker.lang.temporal import Formula
 

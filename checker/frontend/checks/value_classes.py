@@ -6,10 +6,10 @@ from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Any
 
-from checker.frontend.owners import is_user_class
 from checker.lang import source
 from checker.lang.errors import Problem, note
 from checker.lang.introspection import own_annotations
+from checker.lang.owners import is_user_class
 from checker.lang.plain import field_names, python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType

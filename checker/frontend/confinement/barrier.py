@@ -28,9 +28,9 @@ from typing import Any, NoReturn, Protocol, TypeVar, cast
 
 from checker.frontend.confinement import known
 from checker.frontend.confinement.objects import inherits, native_base
-from checker.frontend.owners import Owner, file_of, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
+from checker.lang.owners import Owner, file_of, owner_of
 
 T = TypeVar("T")
 

@@ -35,11 +35,11 @@ from checker.frontend.confinement.cells import Cell
 from checker.frontend.confinement.reach import find_objects_of_threads, locate_use, survey
 from checker.frontend.confinement.statics import Statics
 from checker.frontend.lowering.lowered import lowering_of
-from checker.frontend.owners import Owner, is_spec_file, is_user_class, owner_of
 from checker.lang.errors import MisuseError
 from checker.lang.goals import Goal
 from checker.lang.hints import memoize
 from checker.lang.model import ROLE, Universe
+from checker.lang.owners import Owner, is_spec_file, is_user_class, owner_of
 from checker.lang.resolve import Resolver
 from checker.lang.shared import default_of
 from checker.lang.wrappers import as_written, mark_adapted, strip_wrappers, with_methods

@@ -12,7 +12,7 @@ from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any
 
 from checker.frontend.confinement.objects import is_heap_type, native_base
-from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
+from checker.lang.owners import Owner, owner_of, owner_of_class, owner_of_module
 
 PURE_EXTENSIONS = "QUORATE_PURE_EXTENSIONS"
 """The environment variable in which a user lists further packages whose native code only computes."""

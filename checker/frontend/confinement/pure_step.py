@@ -18,8 +18,8 @@ from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.barrier import Abort, active, find_user_frame, refuse
 from checker.frontend.confinement.known import TELEMETRY
 from checker.frontend.confinement.statics import Statics
-from checker.frontend.owners import Owner, owner_of
 from checker.lang.errors import SpecError
+from checker.lang.owners import Owner, owner_of
 from checker.lang.tracing import get_profiler, set_profiler
 
 T = TypeVar("T")

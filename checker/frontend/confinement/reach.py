@@ -18,11 +18,11 @@ from checker.frontend.confinement import known
 from checker.frontend.confinement.barrier import MAILBOXES
 from checker.frontend.confinement.cells import Cell
 from checker.frontend.confinement.statics import Statics, is_boilerplate
-from checker.frontend.owners import Owner, is_generated, is_spec_file, owner_of
 from checker.frontend.references import resolve
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.model import Model
+from checker.lang.owners import Owner, is_generated, is_spec_file, owner_of
 from checker.lang.source import nested_code
 
 _STORES = frozenset(

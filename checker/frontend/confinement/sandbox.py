@@ -51,7 +51,7 @@ from checker.frontend.confinement.barrier import (
 from checker.frontend.confinement.import_time import EPOCH as EPOCH
 from checker.frontend.confinement.import_time import UPTIME as UPTIME
 from checker.frontend.confinement.objects import is_salted
-from checker.frontend.owners import Owner, owner_of
+from checker.lang.owners import Owner, owner_of
 from checker.lang.tracing import get_profiler, get_tracer, set_profiler, set_tracer
 
 T = TypeVar("T")

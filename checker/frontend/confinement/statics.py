@@ -42,11 +42,11 @@ from checker.frontend.confinement.objects import (
     slots_of,
 )
 from checker.frontend.lazy_imports import PLACEHOLDER
-from checker.frontend.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
 from checker.lang.errors import SpecError
 from checker.lang.hints import memoize
 from checker.lang.introspection import is_named_tuple
 from checker.lang.model import Choice, Model, Universe, constants_of
+from checker.lang.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
 from checker.lang.plain import is_mutable_value
 from checker.lang.records import is_frozen
 from checker.lang.values import Bag, Map, Sort

@@ -20,14 +20,6 @@ from typing import Any, get_origin
 from checker.frontend.classes import declared_attributes, domains_of, user_classes
 from checker.frontend.definitions import body_nodes, definition
 from checker.frontend.marks import roles_in
-from checker.frontend.owners import (
-    Owner,
-    is_generated,
-    is_trusted_module,
-    is_user_function,
-    owner_of,
-    owner_of_class,
-)
 from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import has_hidden_inputs, lookup, static_value
 from checker.frontend.walker import Origin, Walker
@@ -38,6 +30,14 @@ from checker.lang.hints import all_type_arguments, field_hints, readable_hints, 
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, Role, S, Universe, constants_of
 from checker.lang.node_class import HANDLES, BaseNode
+from checker.lang.owners import (
+    Owner,
+    is_generated,
+    is_trusted_module,
+    is_user_function,
+    owner_of,
+    owner_of_class,
+)
 from checker.lang.processes import LOCAL_METHOD, Service
 from checker.lang.shared import Each
 from checker.lang.wrappers import strip_wrappers

@@ -18,7 +18,6 @@ from checker.frontend.inference.expressions import infer
 from checker.frontend.lint.functions import LintTarget, make_target
 from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.marks import roles_in
-from checker.frontend.owners import Owner, owner_of
 from checker.frontend.per_class import once_per_class
 from checker.frontend.processes import is_blocking
 from checker.frontend.references import lookup
@@ -26,6 +25,7 @@ from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.hints import field_hints, type_arguments
 from checker.lang.model import Model
+from checker.lang.owners import Owner, owner_of
 from checker.lang.processes import Service
 from checker.lang.shared import Shared
 

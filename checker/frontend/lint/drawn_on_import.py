@@ -14,11 +14,11 @@ from inspect import isclass, isfunction
 from typing import Any
 
 from checker.frontend.bytecode import names_in
-from checker.frontend.owners import Owner, owner_of
 from checker.frontend.references import static_value
 from checker.frontend.user_code import UserCode
 from checker.lang import source
 from checker.lang.errors import Location
+from checker.lang.owners import Owner, owner_of
 
 ID, TIME, DEADLINE, ORDER = "id", "time", "deadline", "order"
 

@@ -21,7 +21,6 @@ from checker.frontend.inference.hints import Hint
 from checker.frontend.inference.scope import Bindings, Scope, TypeThunk, unknown
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import owner_of
-from checker.frontend.owners import is_spec_file
 from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import resolve
 from checker.frontend.walker import Origin, Walker
@@ -29,6 +28,7 @@ from checker.lang import source
 from checker.lang.hints import readable_hints, substitute, type_arguments
 from checker.lang.introspection import is_record_class, own_annotations, own_attributes
 from checker.lang.model import ROLE, Model, Role
+from checker.lang.owners import is_spec_file
 from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType

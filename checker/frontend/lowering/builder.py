@@ -65,10 +65,10 @@ from checker.frontend.lowering.graph import (
 )
 from checker.frontend.lowering.names import Globals, parse, unique
 from checker.frontend.lowering.reachable import Reachable
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
 from checker.lang.hints import field_hints, strip_annotated
+from checker.lang.owners import Owner, owner_of
 
 IMPLICIT = (KeyError, IndexError, ValueError, ZeroDivisionError, StopIteration)
 """The exceptions of built-in operations that a process can catch, by naming them or a base below `Exception`."""

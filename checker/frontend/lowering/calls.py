@@ -57,10 +57,10 @@ from checker.frontend.lowering.waits import (
     timeout,
     wait_for,
 )
-from checker.frontend.owners import is_user_class, is_user_function
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.introspection import signature
+from checker.lang.owners import is_user_class, is_user_function
 from checker.lang.processes import LOCAL_METHOD, Service, any_order, choose, step
 from checker.lang.temporal import until
 

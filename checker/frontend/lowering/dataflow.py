@@ -9,8 +9,8 @@ from types import FunctionType
 
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.graph import Assign, Operation, names_in, writes
-from checker.frontend.owners import is_user_function
 from checker.frontend.traversal import reach
+from checker.lang.owners import is_user_function
 from checker.lang.processes import snapshot
 
 _READERS = frozenset({*dir(tuple), *dir(frozenset), *dir(str), "every", "get", "items", "keys", "values"})

@@ -25,8 +25,8 @@ from checker.frontend.lowering.graph import CONSTANT, UNKNOWN, Unused
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import mangle, slot_of
 from checker.frontend.lowering.unused import is_plain_format
-from checker.frontend.owners import is_user_class
 from checker.frontend.references import MISSING, lookup
+from checker.lang.owners import is_user_class
 
 _HARMLESS = frozenset({"str", "repr", "len", "type", "abs", "round", "float", "int"})
 

@@ -33,7 +33,7 @@ from checker.frontend.lowering.dispatch import dispatch, raising_classes
 from checker.frontend.lowering.graph import Jump, Label
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import attribute, holds_services, is_service, item, lower_name, slot_of
-from checker.frontend.owners import is_user_class
+from checker.lang.owners import is_user_class
 from checker.lang.processes import snapshot
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp

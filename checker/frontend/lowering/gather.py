@@ -35,7 +35,7 @@ from checker.frontend.lowering.graph import (
 from checker.frontend.lowering.loops import Unordered, iteration_over, run_loop
 from checker.frontend.lowering.lowered import Join
 from checker.frontend.lowering.waits import abandon_calls, wait
-from checker.frontend.owners import is_user_function
+from checker.lang.owners import is_user_function
 from checker.lang.processes import snapshot
 
 

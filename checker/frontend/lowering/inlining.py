@@ -34,9 +34,9 @@ from checker.frontend.lowering.builder import Builder, Region, Way
 from checker.frontend.lowering.expressions import branch
 from checker.frontend.lowering.graph import Label, names_in
 from checker.frontend.lowering.objects import attribute, is_frozen_class, is_immutable
-from checker.frontend.owners import is_user_class, is_user_function
 from checker.frontend.references import free_paths, lookup
 from checker.lang import introspection, source
+from checker.lang.owners import is_user_class, is_user_function
 from checker.lang.processes import choose
 
 RESULT = "<result>"

@@ -28,10 +28,10 @@ from checker.frontend.lowering.bindings import (
     Value,
 )
 from checker.frontend.lowering.builder import Builder
-from checker.frontend.owners import is_user_class
 from checker.frontend.references import MISSING, lookup
 from checker.lang.errors import SpecError, nearest
 from checker.lang.hints import field_hints_of, strip_annotated
+from checker.lang.owners import is_user_class
 from checker.lang.processes import Service
 from checker.lang.shared import Each, default_of
 from checker.lang.values import Sort

@@ -8,13 +8,13 @@ from contextlib import suppress
 from types import FunctionType
 from typing import Any
 
-from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
 from checker.frontend.processes import is_lowering_optional
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.hints import field_hints
 from checker.lang.model import Model
+from checker.lang.owners import Owner, is_user_class, is_user_function, owner_of
 
 MAX_INSTALLED = 200
 """Walking a large package takes seconds, and its code can almost never be lowered."""

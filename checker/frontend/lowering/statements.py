@@ -29,9 +29,9 @@ from checker.frontend.lowering.inlining import RESULT
 from checker.frontend.lowering.loops import lower_for, lower_while, static_callee
 from checker.frontend.lowering.objects import attribute, slot_of
 from checker.frontend.lowering.targets import assign_target, lower_augmented, lower_delete, match_pattern
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location
+from checker.lang.owners import Owner, owner_of
 
 
 def lower_block(b: Builder, statements: Sequence[ast.stmt]) -> None:

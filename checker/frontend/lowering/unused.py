@@ -31,8 +31,8 @@ from checker.frontend.lowering.expression_facts import (
 )
 from checker.frontend.lowering.graph import Assign, Check, Operation, Unused, names_in
 from checker.frontend.lowering.names import parse
-from checker.frontend.owners import is_user_function
 from checker.lang.errors import Location
+from checker.lang.owners import is_user_function
 from checker.lang.plain import field_names
 from checker.lang.source import code_node, module_tree, nodes_in
 

@@ -13,7 +13,7 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
 from checker.compiler.loop_summaries import DOMAIN, summarise_loop, summarise_map
 from checker.compiler.loops import without_order_check
-from checker.frontend.owners import Owner, owner_of
+from checker.lang.owners import Owner, owner_of
 from checker.lang.types import BagType, IntType, MapType, SetType, TupleType
 from checker.proofs.first_order import numbers
 from checker.proofs.first_order.collections import from_generators, unordered_sequence

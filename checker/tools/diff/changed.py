@@ -15,7 +15,6 @@ from attrs import frozen
 from checker.frontend.classes import declared_attributes, methods_in, unwrap, user_classes
 from checker.frontend.equivalence.same_code import SameCode, describe_marks, dump_body, dump_syntax
 from checker.frontend.methods import Method, find_method, steps_of
-from checker.frontend.owners import Owner, is_user_function, owner_of
 from checker.frontend.references import MISSING, free_paths, lookup, member
 from checker.lang import source
 from checker.lang.bounds import Durability
@@ -25,6 +24,7 @@ from checker.lang.hints import field_hints, members, type_arguments
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Universe
 from checker.lang.node_handlers import is_generated_cluster
+from checker.lang.owners import Owner, is_user_function, owner_of
 from checker.lang.plain import field_names
 from checker.lang.protocol import NodeProtocol, S
 from checker.lang.shared import default_of

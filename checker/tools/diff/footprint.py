@@ -25,7 +25,6 @@ from checker.frontend.declared import Declaration
 from checker.frontend.definitions import body_nodes, definition
 from checker.frontend.marks import roles_in
 from checker.frontend.methods import Method, calls_in, find_method, mangled, name_of_model, passes_self
-from checker.frontend.owners import is_trusted_module
 from checker.frontend.references import (
     MISSING,
     follow_path,
@@ -40,6 +39,7 @@ from checker.frontend.walker import Origin, Walker
 from checker.lang.held_values import list_attached, list_enclosed
 from checker.lang.hints import sort_sizes
 from checker.lang.model import Universe, constants_of
+from checker.lang.owners import is_trusted_module
 from checker.lang.temporal import enabled, strongly_fair, taken, weakly_fair
 from checker.lang.wrappers import strip_wrappers
 from checker.tools.diff.reached_code import find_run_code

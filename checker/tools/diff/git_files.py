@@ -17,8 +17,8 @@ from pathlib import Path
 
 from attrs import evolve, frozen
 
-from checker.frontend.owners import Owner, is_within, owner_of
 from checker.lang.errors import CallError, Location
+from checker.lang.owners import Owner, is_within, owner_of
 
 GIT_TIMEOUT_S = 600
 """A filter or a partial clone can make git wait for the network."""

@@ -19,13 +19,13 @@ from checker.frontend.lowering.assembly import lower
 from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import Method, methods_reached
-from checker.frontend.owners import is_user_function, is_within
 from checker.frontend.per_class import once_per_class
 from checker.frontend.processes import is_lowering_obstacle
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import all_type_arguments, field_hints
 from checker.lang.introspection import is_plain_class, is_record_class
+from checker.lang.owners import is_user_function, is_within
 from checker.lang.source import nested_code
 from checker.library.discovery import SPECS
 from checker.tools.diff.reached_code import ReachedCode

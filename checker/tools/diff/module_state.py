@@ -17,7 +17,7 @@ from weakref import WeakKeyDictionary
 
 from attrs import define
 
-from checker.frontend.owners import Owner, file_of, owner_of, owner_of_module
+from checker.lang.owners import Owner, file_of, owner_of, owner_of_module
 from checker.library.interception import Call
 
 State = dict[str, list[object]]

@@ -18,12 +18,12 @@ from checker.frontend.bytecode import names_in, scan
 from checker.frontend.classes import unwrap
 from checker.frontend.declared import Declaration
 from checker.frontend.methods import Method, find_method, hands_model_on, steps_of
-from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
 from checker.frontend.references import follow_path, free_paths, lookup
 from checker.frontend.walker import Namespace, Origin, Walker
 from checker.lang import source
 from checker.lang.errors import CallError
 from checker.lang.held_values import list_held
+from checker.lang.owners import Owner, is_user_class, is_user_function, owner_of
 
 
 class ReachedCode(Walker):

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from checker.frontend.owners import Owner, is_within, owner_of
+from checker.lang.owners import Owner, is_within, owner_of
 from checker.lang.source import definitions, statements
 from checker.library.dependencies import Dependencies
 from checker.library.inputs import Aspect, Input

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from types import ModuleType
 
-from checker.frontend.owners import Owner, location_of, owner_of_module
 from checker.lang.model import Universe
+from checker.lang.owners import Owner, location_of, owner_of_module
 from checker.library.inputs import Aspect
 from checker.tools.diff.discovery import module_level, parse_file
 from checker.tools.diff.module_state import differing

@@ -34,10 +34,10 @@ from checker.engine.declare import declare
 from checker.engine.temporal.check import liveness_of
 from checker.engine.temporal.refinement.program import with_refinements
 from checker.frontend.constants import names_of_constants
-from checker.frontend.owners import Owner, is_within, location_of, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, QuorateError, SpecError
 from checker.lang.model import Model
+from checker.lang.owners import Owner, is_within, location_of, owner_of
 from checker.library.constants import instantiate, name_in, unassigned_constants
 from checker.library.dependencies import Dependencies
 from checker.library.discovery import file_and_name, is_broken, is_concrete, is_path, load_file, model_in

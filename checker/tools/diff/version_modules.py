@@ -28,7 +28,9 @@ from typing import Any
 
 from checker.frontend.bytecode import names_in
 from checker.frontend.classes import functions_in
-from checker.frontend.owners import (
+from checker.frontend.processes import guest_hooks
+from checker.lang.model import Model
+from checker.lang.owners import (
     Owner,
     file_of,
     is_within,
@@ -37,8 +39,6 @@ from checker.frontend.owners import (
     owner_of_class,
     owner_of_module,
 )
-from checker.frontend.processes import guest_hooks
-from checker.lang.model import Model
 from checker.library.dependencies import Dependencies, recording
 from checker.library.imports import finder, forget_fallbacks
 from checker.library.interception import IMPORT, IMPORT_MODULE, Call, Handler, Target, intercepting

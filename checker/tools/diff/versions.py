@@ -18,10 +18,10 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from checker.frontend.owners import Owner, location_of, owner_of_module
 from checker.lang import source
 from checker.lang.errors import CallError
 from checker.lang.model import Model, identify
+from checker.lang.owners import Owner, location_of, owner_of_module
 from checker.library.discovery import (
     file_and_name,
     find,

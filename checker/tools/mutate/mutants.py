@@ -32,7 +32,6 @@ from checker.frontend.methods import (
     methods_reached,
     steps_of,
 )
-from checker.frontend.owners import is_spec_code
 from checker.frontend.per_class import once_per_class
 from checker.lang import source
 from checker.lang.consistency import is_monitor
@@ -44,6 +43,7 @@ from checker.lang.model import Choice
 from checker.lang.node_class import BaseNode, Constant
 from checker.lang.node_handlers import fixed_fields, is_generated_cluster, parts_of
 from checker.lang.node_system import with_parts
+from checker.lang.owners import is_spec_code
 from checker.lang.protocol import HANDLERS, NodeProtocol, S
 from checker.lang.records import evolve as evolve_record
 from checker.tools.diff.in_place import (

@@ -22,8 +22,8 @@ from checker.engine.asyncio.context import Context
 from checker.engine.asyncio.stacks import is_program, list_frames
 from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.barrier import active, find_user_frame, paused, refuse_thread
-from checker.frontend.owners import Owner, owner_of
 from checker.lang.errors import Location, SpecError
+from checker.lang.owners import Owner, owner_of
 from checker.lang.tracing import set_profiler, set_tracer
 
 T = TypeVar("T")

@@ -25,7 +25,7 @@ from typing import Any
 
 from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.cells import read_closure
-from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
+from checker.lang.owners import Owner, owner_of, owner_of_class, owner_of_module
 from checker.lang.tracing import get_tracer, set_profiler, set_tracer
 
 FAILURES = {

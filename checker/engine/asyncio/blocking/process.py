@@ -30,11 +30,11 @@ from checker.engine.asyncio.step import (
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.confinement.barrier import paused
 from checker.frontend.display.show import show
-from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
 from checker.frontend.process_orders import SetHooks
 from checker.frontend.user_code import MODULE
 from checker.lang import processes
 from checker.lang.errors import Location, SpecError
+from checker.lang.owners import Owner, owner_of, owner_of_class, owner_of_module
 from checker.lang.processes import LOCAL_METHOD, Service, scheduler
 from checker.lang.temporal import until
 from checker.lang.thawed import Iteration
