@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import ast
+import sys
 from collections.abc import Iterable, Iterator, Sequence
-from inspect import isclass, isfunction
+from inspect import isclass, isfunction, ismodule
 from types import FunctionType
 from typing import Any
 
@@ -12,6 +13,7 @@ from checker.lang import source
 from checker.lang.held_values import list_all_held
 from checker.lang.hints import field_hints
 from checker.lang.node_class import BaseNode, Role, handled_types
+from checker.lang.owners import is_spec_code, location_of
 from checker.lang.plain import hints_in, unbounded_fields
 
 _STRING_TESTS = ("startswith", "endswith", "get", "count", "index")
@@ -26,6 +28,7 @@ def list_mentions(classes: Sequence[type[BaseNode]]) -> frozenset[str | int]:
     mentions: set[str | int] = set()
     for function, tree in trees:
         scope = {
+            **_resolve_globals(function),
             **function.__globals__,
             **{name: value for cls in classes for name, value in vars(cls).items() if name.isupper()},
         }
@@ -51,20 +54,38 @@ def _list_conditions(node: ast.AST) -> Sequence[ast.expr]:
 
 
 def _list_functions(classes: Iterable[type[Any]]) -> list[FunctionType]:
-    """Return the methods of these classes, and the functions that they lead to within their own modules."""
+    """Return the methods of these classes, and the functions that they lead to in the modules of the spec."""
     owners = [base for cls in classes for base in cls.__mro__ if base not in Role.__mro__]
     definitions: list[Any] = [*dict.fromkeys(owners)]
     for item in definitions:  # the list grows
-        if isclass(item):
-            parts = list(vars(item).values())
-        else:
-            tree = source.code_node(item.__code__)
-            parts = [item.__globals__.get(x.id) for x in (source.nodes_in(tree, ast.Name) if tree else ())]
-        for part in list_all_held(parts):
-            is_local = (isfunction(part) or isclass(part)) and part.__module__ == item.__module__
-            if is_local and part not in definitions:
+        namespace = vars(item) if isclass(item) else _resolve_globals(item)
+        for part in list_all_held(namespace.values()):
+            if not (isfunction(part) or isclass(part)) or part in definitions:
+                continue
+            if part.__module__ == item.__module__ or _is_of_spec(sys.modules.get(part.__module__)):
                 definitions.append(part)
     return [item for item in definitions if isfunction(item)]
+
+
+def _resolve_globals(function: FunctionType) -> dict[str, Any]:
+    """Return the globals that a function names, and the attributes that it names in the spec's modules."""
+    tree = source.code_node(function.__code__)
+    if tree is None:
+        return {}
+    scope = function.__globals__
+    values = {node.id: scope[node.id] for node in source.nodes_in(tree, ast.Name) if node.id in scope}
+    attributes = [node.attr for node in source.nodes_in(tree, ast.Attribute)]
+    modules = list(filter(_is_of_spec, values.values()))
+    for module in modules:  # the list grows
+        named = {name: vars(module)[name] for name in attributes if name in vars(module)}
+        values = named | values
+        modules += [value for value in named.values() if _is_of_spec(value) and value not in modules]
+    return values
+
+
+def _is_of_spec(value: Any) -> bool:
+    """True for a module of the user or the library."""
+    return ismodule(value) and is_spec_code(location_of(value) or "<frozen builtins>")
 
 
 def _find_text_fields(classes: Sequence[type[BaseNode]], trees: Sequence[ast.AST]) -> set[str]:
