@@ -47,7 +47,7 @@ class WriteAheadLog:
     Threads can share a log, but a forked child cannot use it. After an I/O error it is closed: open it again.
 
     Raises:
-        CorruptLog: if data that had been synced is damaged or missing. The files are left as they are.
+        CorruptLog: if a file is missing, or synced data before the tail is damaged. The files are left as they are.
         BlockingIOError: if the log is already open, in this process or another.
     """
 
