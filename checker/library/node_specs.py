@@ -31,6 +31,7 @@ from checker.library.discovery import (
     on_command_line,
 )
 from checker.library.imports import ALIAS, PACKAGES, finder
+from checker.library.references import list_references
 
 
 def find_protocol(spec: str) -> type[Any]:
@@ -183,3 +184,18 @@ def _imported_modules(node: ast.AST, package: Sequence[str]) -> list[list[str]]:
         module = node.module.split(".") if node.module else []
         return [[*base, *module, alias.name] for alias in node.names]
     return []
+
+
+def require_cluster_size(spec: str, cls: type[Any], nodes: int) -> None:
+    """Raise CallError if `spec` names a reference implementation that needs more nodes."""
+    reference = next((each for each in list_references() if each.spec == spec), None)
+    if reference is None:
+        return
+    needed = reference.min_nodes or len(parts_of(cls))
+    if nodes < needed:
+        raise CallError(
+            "cluster/cannot-run",
+            f"`{spec}` needs at least {needed} nodes",
+            why="In a smaller cluster, a node would wait for peers that do not exist.",
+            instead=f"Use --nodes {needed} or more.",
+        )

@@ -20,7 +20,8 @@ class Reference:
     """A row of the library's front page.
 
     `nodes` is the largest cluster that a default check searches. `unproved` names the consistency model, if the spec
-    declares one, since only a check decides that.
+    declares one, since only a check decides that. `min_nodes` is the smallest cluster that can run; by default,
+    that has one node for each role.
     """
 
     spec: str
@@ -30,6 +31,7 @@ class Reference:
     page: str
     nodes: int = 3
     unproved: str | None = None
+    min_nodes: int | None = None
 
 
 def list_references() -> list[Reference]:

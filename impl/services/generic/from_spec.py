@@ -18,8 +18,8 @@ from checker.library.node_specs import (
     find_local_files,
     find_protocol,
     instantiate_protocol,
+    require_cluster_size,
 )
-from checker.library.references import list_references
 from impl.cluster import settings
 from impl.cluster.node_config import identity_of
 from impl.cluster.schema_guard import check_database
@@ -35,13 +35,6 @@ from impl.storage.integrity import Owner
 
 FOLDER = "spec"
 """The subfolder of a cluster that holds its copy of the spec."""
-MIN_NODES = {
-    "reference-quorum-register": 2,
-    "reference-three-phase-commit": 2,
-    "reference-zab": 2,
-    "reference-two-phase-commit": 1,
-}
-"""The minimum number of nodes of these references. Any other one needs a node for each role."""
 
 
 def load_protocol(folder: Path, name: str) -> type[Any]:
@@ -110,7 +103,7 @@ def prepare(source: str, constants: Sequence[str], nodes: Sequence[str]) -> Plan
         CallError, SpecError: if the spec cannot run on these nodes.
     """
     cls = find_protocol(source)
-    _check_size(source, cls, len(nodes))
+    require_cluster_size(source, cls, len(nodes))
     for name in nodes:
         config = NodeConfig(name, tuple(nodes), {}, Timing(), "", spec=SpecSettings(source, tuple(constants)))
         try:
@@ -126,15 +119,3 @@ def prepare(source: str, constants: Sequence[str], nodes: Sequence[str]) -> Plan
                 instead="Fix `boot`, `start` or `recover`. `quorate check` explains mistakes in more detail.",
             ) from error
     return Plan(source, tuple(constants), assembly)
-
-
-def _check_size(source: str, cls: type[Any], nodes: int) -> None:
-    """Raise CallError if `source` names a reference implementation that needs more nodes."""
-    needed = MIN_NODES.get(source, len(parts_of(cls)))
-    if nodes < needed and any(reference.spec == source for reference in list_references()):
-        raise CallError(
-            "cluster/cannot-run",
-            f"`{source}` needs at least {needed} nodes",
-            why="In a smaller cluster, a node would wait for peers that do not exist.",
-            instead=f"Use --nodes {needed} or more.",
-        )

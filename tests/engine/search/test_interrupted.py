@@ -240,7 +240,7 @@ def test_the_stop_callback_is_polled_in_the_callers_thread_while_a_spec_is_stuck
 
 @frozen
 class Breaks(Steps):
-    """Violated, and then what is asked about the violation does not end."""
+    """Violates an invariant. In each subclass, a function that helps to report the violation never returns."""
 
     @always
     def is_small(self, s: State) -> bool:
