@@ -289,16 +289,23 @@ def _decode_name(data: Any, kind: EnumType | SortType, path: str) -> Any:
     members = {name(member): member for member in kind.members()}
     if not isinstance(data, str):
         _reject(data, kind, path)
-    if data not in members and is_text(kind) and is_guessed(kind):
-        return data
-    if data not in members:
+    if data in members:
+        return members[data]
+    if not is_text(kind):
         raise CallError(
             "trace/unknown-member",
             f"{_format_path(path)} is {data!r}, which is not a member of `{_describe(kind)}`",
             why="The trace may have been made with other constants, or by another version of the spec.",
             instead=suggestion(data, members),
         )
-    return members[data]
+    if is_guessed(kind):
+        return data
+    raise CallError(
+        "trace/unknown-member",
+        f"{_format_path(path)} is {data!r}, which is not one of the model's strings: {', '.join(map(repr, members))}",
+        why="A model has only the strings that a `Literal` lists, or a few samples for a `str` in a request.",
+        instead=f"Use one of these strings, or give the field a `Literal` type that lists {data!r}.",
+    )
 
 
 def _decode_record(data: Any, kind: RecordType, path: str) -> Any:
@@ -404,5 +411,5 @@ def _reject(data: Any, kind: FiniteType, path: str) -> Any:
         "trace/bad-value",
         f"{_format_path(path)} is {clip(text, 60)}, which is not JSON for: {_describe(kind)}",
         why="Each type has exactly one JSON encoding.",
-        instead=f'See {MANUAL}/results.md, "Values".',
+        instead=f'See {MANUAL}/json-formats.md, "Values".',
     )

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from checker.lang import Bag, Map, Sort, frozen
 from checker.lang.errors import CallError
+from checker.lang.plain import text_class
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -184,6 +185,7 @@ REFUSED = [
     ({"#bigint": "many"}, INT, "trace/bad-value", "many"),
     ("GREEN", EnumType(Colour), "trace/unknown-member", "Colour"),
     ("n4", SortType(Node, 3), "trace/unknown-member", "n4"),
+    ("ann", EnumType(text_class("ab")), "trace/unknown-member", "the model's strings: 'a', 'b'"),
     (3, EnumType(Colour), "trace/bad-value", "3"),
     (0, NoneType(), "trace/bad-value", "None"),
     ({"term": 1}, ASK, "trace/fields", "lacks the field `to`"),

@@ -141,7 +141,7 @@ def parse_events(
     for log in logs:
         for line in poll_while_reading(log.lines, poll):
             if not is_spec_line(line):
-                check_keys(line.root, STEP_KEYS, "a line", declaration)
+                check_keys(line.root, STEP_KEYS, "a log line", declaration)
         lines = select_spec_lines(log)[find_header(log) is not None :]
         events.append([_parse_event(declaration, names, line) for line in poll_while_reading(lines, poll)])
     if not any(events):
@@ -165,7 +165,7 @@ def _guess_format(logs: Sequence[Log]) -> str:
 
 def _parse_event(declaration: Declaration, names: ActionNames, line: Line) -> Event:
     root = line.root
-    check_keys(root, STEP_KEYS, "a line", declaration)
+    check_keys(root, STEP_KEYS, "a log line", declaration)
     arguments = _require_object(root["arguments"]) if "arguments" in line.data else None
     if "action" in line.data:
         indices = _parse_action(declaration, names, root["action"])

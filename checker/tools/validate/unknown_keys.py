@@ -83,7 +83,7 @@ def check_keys(piece: LogValue, names: Sequence[str], what: str, declaration: De
         if advice is not None:
             raise CallError(
                 "log/unknown-name",
-                f"{what} has no `{name}`",
+                f"`{name}` is not a key of {what}",
                 why="Its value would go unchecked.",
                 instead=f"{advice} Comments belong under `note`.",
                 at=piece[name].key_at,
