@@ -32,7 +32,7 @@ def list_evidence(spec: str) -> list[tuple[str, str]]:
     for entry in _select("no_any_size", spec):
         nearest = f" The nearest proof is that of {entry['nearest']}." if "nearest" in entry else ""
         rows.append(("no proof for any size", entry["obstacle"] + nearest))
-    return rows
+    return list(dict.fromkeys(rows))  # the manifest may check one size both with and without symmetry
 
 
 def _select(table: str, spec: str) -> list[Entry]:

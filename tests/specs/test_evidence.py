@@ -149,7 +149,12 @@ def test_unfinished_or_failing_search_is_no_evidence():
     inconclusive = [entry for entry in evidence.TABLES["model"] if entry["verdict"] == "unknown"]
     for spec in {inconclusive[0]["spec"], "raft-forgets-vote"}:
         complete = [entry for entry in evidence.select("model", spec) if "exhaustive" in entry["verdict"]]
-        assert [label for label, _ in list_evidence(spec)].count("checked") == len(complete)
+        sizes = {frozenset(entry["constants"].items()) for entry in complete}
+        assert [label for label, _ in list_evidence(spec)].count("checked") == len(sizes)
+
+
+def test_size_checked_with_and_without_symmetry_is_listed_once():
+    assert list_evidence("paxos").count(("checked", "acceptors=3 values=2 max_ballot=1")) == 1
 
 
 def test_show_prints_the_evidence():
