@@ -28,6 +28,9 @@ from checker.lang.protocol import C, R
 DECLARED = "__quorate_consistency__"
 """The attribute of a generated invariant that holds its declaration."""
 
+GENERATED_FROM = "__quorate_generated_from__"
+"""The attribute of a generated sequential class that holds all that determines it: the base, method and replies."""
+
 DEFAULT_REQUESTS = 3
 """The number of requests unless the model sets it. A write and two reads are the least that show a stale read."""
 
@@ -134,6 +137,14 @@ def checks_every_reply(cls: type[Any]) -> bool:
     return any(all(map(model.counts, members(type_arguments(cls, Cluster)[R]))) for model in models)
 
 
+def list_recorded_replies(cls: type[Any]) -> list[type[Any]]:
+    """Return the classes of reply that a model records in `w.operations`. All its consistency models agree on them."""
+    model = next(iter(list_consistency_models(cls).values()), None)
+    if model is None:
+        return []
+    return [reply for reply in members(type_arguments(cls, Cluster)[R]) if model.counts(reply)]
+
+
 def _refuse(cls: type[Any], what: str, instead: str) -> SpecError:
     return SpecError("model/consistency", what, instead=instead, at=source.at_class(cls))
 
@@ -167,6 +178,7 @@ def _as_record(cls: type[Any], method: str, replies: Sequence[type[Any]]) -> typ
         "Object"
     ]
     record.__name__ = cls.__name__
+    setattr(record, GENERATED_FROM, (cls, method, replies))
     fields = () if attrs.has(cls) else _declare_fields(record, cls)
     is_equal = " and ".join(f"self.{name} == other.{name}" for name in fields) or "self == other"
     text = f"def _equals(self, other):\n    return {is_equal}\n"

@@ -44,6 +44,7 @@ from checker.frontend.references import (
 )
 from checker.lang import source
 from checker.lang.closures import SNAPSHOTS
+from checker.lang.consistency import GENERATED_FROM
 from checker.lang.goals import list_goals
 from checker.lang.hints import all_type_arguments, field_hints, function_hints, is_alias
 from checker.lang.introspection import is_plain_class
@@ -177,12 +178,21 @@ class SameCode:
             return bases[0] == bases[1] and self.values(old, new[: len(old)])
         if self.counterparts.get(right) is left and issubclass(left, BaseNode):
             return self.values(field_hints(left), field_hints(right))
+        if GENERATED_FROM in vars(left):
+            return self._sequential_classes(vars(left)[GENERATED_FROM], vars(right).get(GENERATED_FROM))
         first, second = source.class_node(left), source.class_node(right)
         if first is None or second is None or self._outline(first[1]) != self._outline(second[1]):
             return False
         return self.values(
             _class_parts(left, first[1], self.helpers), _class_parts(right, second[1], self.helpers)
         )
+
+    def _sequential_classes(self, left: tuple[Any, ...], right: Any) -> bool:
+        """Compare what the sequential classes of two consistency models are generated from. They have no source."""
+        base, method, _ = left
+        if base in self.counterparts.values() or method in self.helpers:
+            return False  # the comparison of the bases would skip the method
+        return self.values(left, right)
 
     def _outline(self, node: ast.ClassDef) -> str:
         """Return the syntax of a class, without what the normal forms of its methods cover."""

@@ -27,6 +27,7 @@ from checker.frontend.equivalence.same_code import SameCode
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import Method, mangled, name_of_model
 from checker.frontend.references import MISSING
+from checker.lang.consistency import list_recorded_replies
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.extensions import extended_types, method_hints
 from checker.lang.hints import sort_sizes, type_arguments
@@ -35,6 +36,7 @@ from checker.lang.model import ROLE, Model, constants_of
 from checker.lang.plain import field_names
 from checker.lang.source import Definition
 from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
+from checker.lang.world import SystemWorld
 from checker.result.exploration import Move
 from checker.result.result import Evidence, PropertyResult, Verdict
 from checker.tools.diff.counterparts import convert_record, pair_classes, translate
@@ -88,8 +90,13 @@ def _check_plain(
     if not shared.same_boundary() or (role == "at_end" and not shared.same_end()):
         return _unknown(name, "the versions differ in their boundaries, or in the processes that must end")
     model, alias = shared.new.model, f"old_{name}"
+    before, after = (
+        {cls.__name__ for cls in list_recorded_replies(type(each))} for each in (old.model, model)
+    )
+    if before and before != after and "operations" in Footprint(as_written(old), name).attributes:
+        return _unknown(name, "the new version does not record the same replies for a consistency model")
     methods = {
-        alias: _on_new_states(as_written(old), prop),
+        alias: _on_new_states(as_written(old), shared.new, prop),
         "__module__": type(model).__module__,
         "__slots__": (),
     }
@@ -106,11 +113,13 @@ def _check_plain(
     return evolve(result, name=name, why=why)
 
 
-def _on_new_states(old: Declaration, prop: Property) -> Callable[..., bool]:
+def _on_new_states(old: Declaration, new: Declaration, prop: Property) -> Callable[..., bool]:
     """Return a method for the new model that evaluates an old predicate."""
     function, role = marked_methods(type(old.model))[prop.name]
     classes = {cls.__name__: cls for cls in python_classes(old)}
     state_class = next(iter(type_arguments(type(old.model), Model).values()))
+    if all(SystemWorld in python_classes(version) for version in (old, new)):
+        state_class = SystemWorld  # the type argument is its base, which lacks fields such as `operations`
     reads_labels = "at" in Footprint(old, prop.name).attributes
 
     def convert(state: Any) -> Any:
