@@ -470,7 +470,7 @@ def test_the_number_of_workers_does_not_change_what_walks_find():
 
 
 def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found(monkeypatch):
-    monkeypatch.setattr(larger_bounds.ClusterStages, "simulate", lambda _, callback: callback())
+    monkeypatch.setattr(larger_bounds.ClusterStages, "simulate", lambda _, then: then())
     result = check(find("raft-heartbeat-truncates")(max_in_flight=1), larger_bounds=["max_in_flight"])
     assert result.exit_code == 1
     assert dict(result.constants)["max_in_flight"] > 1
