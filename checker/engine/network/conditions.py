@@ -176,7 +176,7 @@ def _resolve(function: FunctionType, expression: ast.expr) -> object:
     name, codes = expression.id, nested_code(function.__code__)
     if any(name in (*code.co_varnames, *code.co_cellvars, *code.co_freevars) for code in codes):
         return None
-    return function.__globals__.get(name, function.__builtins__.get(name))  # type: ignore[attr-defined]  # typeshed lacks it
+    return function.__globals__.get(name, function.__builtins__.get(name))
 
 
 def parse_exactly(function: Any) -> ast.FunctionDef | None:
