@@ -48,7 +48,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "warnings": [{"code": warning.code.value, "message": str(warning)} for warning in diff.warnings],
             "only_new": _encode_side(diff.only_new),
             "only_old": _encode_side(diff.only_old),
-            "properties": [_encode_property(item, diff) for item in diff.properties],
+            "properties": [_encode_property(item) for item in diff.properties],
             "mixture": None if diff.mixture is None else {
                 "old_nodes": [show(node) for node in diff.mixture.old_nodes],
                 "refuted": None if diff.mixture.refuted is None else diff.mixture.refuted.name,
@@ -79,23 +79,23 @@ def _encode_side(side: OneSided | None) -> dict[str, Any] | None:
     }
 
 
-def _encode_property(prop: ComparedProperty, diff: Difference) -> dict[str, Any]:
+def _encode_property(prop: ComparedProperty) -> dict[str, Any]:
     sides = {"old": prop.old, "new": prop.new, "mixed": prop.mixed, "old_on_new": prop.old_on_new}
     return {
         "name": prop.name,
         "outcome": prop.outcome,
         **{name: None if side is None else _encode_verdict(side) for name, side in sides.items()},
-        "confirmation": _encode_confirmation(prop.confirmation, diff) if prop.confirmation else None,
+        "confirmation": _encode_confirmation(prop.confirmation) if prop.confirmation else None,
     }
 
 
-def _encode_confirmation(recheck: Confirmation, diff: Difference) -> dict[str, Any]:
+def _encode_confirmation(recheck: Confirmation) -> dict[str, Any]:
     return {
         "limits": dict(recheck.limits),
         "sampled": dict(recheck.sampled),
         "assumed": dict(recheck.assumed),
         "fixed": list(recheck.fixed),
-        "restricted": next(iter(diff.restricted), None),
+        "restricted": recheck.restricted,
         "obstacle": recheck.obstacle.value if recheck.obstacle else None,
         "violation": None if recheck.violation is None else _encode_verdict(recheck.violation),
     }

@@ -122,6 +122,8 @@ class Confirmation:
     obstacle: Obstacle | None = None
     detail: str = ""
     violation: PropertyResult | None = None
+    restricted: str | None = None
+    """An action from which the change has only removed steps. That is no fix if the action is an unmarked fault."""
 
 
 @frozen

@@ -115,12 +115,17 @@ def with_lost_work(pair: VersionPair, diff: Difference, old: Result, new: Result
         restricted=tuple(dict.fromkeys(guarded)),
         warnings=(*diff.warnings, *warnings),
     )
-    if not idle:
-        return diff
+    restricted = diff.only_old.trace.steps[-1].action if diff.only_old and not diff.only_new else None
+    if restricted not in changed:
+        restricted = None
     properties = (
-        with_confirmation(prop, attrs.evolve(prop.confirmation, obstacle=Obstacle.IDLE))
-        if prop.confirmation
-        else prop
+        with_confirmation(
+            prop,
+            prop.confirmation
+            and attrs.evolve(
+                prop.confirmation, obstacle=Obstacle.IDLE if idle else None, restricted=restricted
+            ),
+        )
         for prop in diff.properties
     )
     return attrs.evolve(diff, properties=tuple(properties))
