@@ -245,6 +245,8 @@ class _Ending(Ending):
             nodes = self.random.sample(self.nodes, len(self.nodes))
             offers = ((node, self._draw_commands(node, cls, self.random)) for node in nodes for cls in types)
             self._submit(offers, find_unmet)
+            # The first accepted request is kept. If that were always a read, no write would get time to commit.
+            types[:] = [*types[1:], *types[:1]]
 
         try:
             self.pursue(find_unmet, submit)
