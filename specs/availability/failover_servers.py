@@ -79,7 +79,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
     requests: Annotated[int, Between(0, 9)] = 2
     max_in_flight: Annotated[int, Between(1, 64)] = 1
 
-    serves = Goal.answers(matching="id")
+    serves = Goal.answers()
     backups_catch_up = Goal.converges(lambda local: local.copy, connected="majority")
 
     def with_message(self, w: State, packet: Packet[Node, Message]) -> State:

@@ -112,7 +112,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
     max_in_flight: Annotated[int, Between(1, 64)] = 2
 
     replicas_converge = Goal.converges(lambda self, r: [self.value(r, key) for key in r.copies], connected=2)
-    serves = Goal.answers(matching="id", everywhere=True, connected=1)
+    serves = Goal.answers(everywhere=True, connected=1)
 
     def rankings(self) -> frozenset[Ranking]:
         """The rankings in which no two replicas have the same rank."""
