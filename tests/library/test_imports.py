@@ -67,6 +67,8 @@ PROJECTS = {
             "impl/__init__.py": "",
             "impl/node.py": "OWN = 2\n",
         },
+        # The plugin is inert, so only this first import adds Quorate's modules to the user's `checker`.
+        "import quorate\n"
         "import checker.own\nfrom checker import OWN\nfrom impl.node import OWN as TWO\nassert (OWN, TWO) == (1, 2)",
     ),
 }
