@@ -1,4 +1,4 @@
-"""Today's commands and nodes read the files that commits 3cd727d6, 1e4bb2c7 and 73e5682e wrote."""
+"""Today's commands and nodes read the files that each release wrote."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ from impl.cluster.client import Client
 from impl.services.store.export_file import read
 from tests.released.test_stored import has_all_routes, quorate
 
-RELEASES = ("3cd727d6", "1e4bb2c7", "73e5682e")
+HERE = Path(__file__).parent
+RELEASES = ("3cd727d6", "1e4bb2c7", "73e5682e", "0.4.0")
 
 GET = ("kv get greeting", "hello")
 BALANCES = ("transfer", "30")
@@ -37,11 +38,12 @@ SERVICES = {
     "three-phase-bank": ("three-phase-commit-sites", *BALANCES),
     "auction": ("auction.py", "cluster state n1", "40"),
     "bidding": ("bidding.py:Auction", "cluster state n1", "40"),
+    "reference-raft": ("reference-raft", "cluster state n1", "hello"),
 }
 """For each service: the spec of its journals, a command that reads the stored data, and part of its output."""
 
 USER_SERVICES = {"auction": ("auction.py", "-c", "limit=1000"), "bidding": ("bidding.py:Auction",)}
-FIRST_RELEASE = {"bidding": "73e5682e"}
+FIRST_RELEASE = {"bidding": "73e5682e", "reference-raft": "0.4.0"}
 
 each_cluster = pytest.mark.parametrize(
     ("release", "service"),
@@ -54,13 +56,18 @@ each_cluster = pytest.mark.parametrize(
 )
 
 
+def copy_specs(release: str, folder: Path) -> None:
+    """Copy the specs and the adapter that were current at a release."""
+    for earlier in RELEASES[: RELEASES.index(release) + 1]:
+        for file in (HERE / earlier).glob("*.py"):
+            shutil.copy(file, folder)
+
+
 @pytest.fixture(autouse=True, params=RELEASES)
 def release(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Work in a copy of a release's files, with the specs and adapter of earlier releases unless it has its own."""
-    here = Path(__file__).parent
-    earlier = RELEASES[: RELEASES.index(request.param)]
-    sources = [file for commit in earlier for file in (here / commit).glob("*.py")]
-    for file in (*sources, *(here / request.param).glob("*.*")):
+    """Work in a copy of a release's files."""
+    copy_specs(request.param, tmp_path)
+    for file in (HERE / request.param).glob("*.*"):
         shutil.copy(file, tmp_path)
     monkeypatch.chdir(tmp_path)
 
