@@ -29,6 +29,7 @@ from checker.compiler.temporal_labels import Atom, Mark, StepSelector
 from checker.compiler.unit import Unit
 from checker.lang.errors import SpecError
 from checker.lang.extensions import substitutions_for
+from checker.lang.held_values import read_enclosed
 from checker.lang.introspection import signature
 from checker.lang.source import at_function
 from checker.lang.types import RecordType
@@ -230,13 +231,8 @@ def _captured_values(unit: Unit, source: Source) -> dict[str, Binding]:
 
     Objects that are not spec values are skipped here, and reported only if the function uses them.
     """
-    code, cells = source.function.__code__, source.function.__closure__ or ()
     captured: dict[str, Binding] = {}
-    for name, cell in zip(code.co_freevars, cells, strict=True):
-        try:
-            value = cell.cell_contents
-        except ValueError:
-            continue  # not assigned yet
+    for name, value in read_enclosed(source.function).items():
         _capture(unit, source, captured, name, value)
     for parameter in signature(source.function).parameters.values():
         if parameter.default is not parameter.empty:

@@ -27,7 +27,7 @@ from checker.frontend.classes import user_classes
 from checker.frontend.confinement.objects import attributes_of, native_base
 from checker.frontend.references import MISSING, resolve
 from checker.lang.errors import Location
-from checker.lang.held_values import list_attached, list_enclosed, list_held
+from checker.lang.held_values import list_attached, list_held, read_enclosed
 from checker.lang.hints import is_alias
 from checker.lang.introspection import is_plain_class, own_attributes
 from checker.lang.model import Universe
@@ -151,7 +151,9 @@ class Walker:
                 self.read_attribute(name, origin.in_line(function, line))
         elif not is_quorate_module(function.__module__):
             if not is_generated(function):  # its numbers, such as the size of a cache, are not the spec's
-                self.follow([each for each in list_enclosed(function) if type(each) not in _ATOMS], origin)
+                self.follow(
+                    [each for each in read_enclosed(function).values() if type(each) not in _ATOMS], origin
+                )
             return
         for name, line in attributes_read(function):
             self.read_attribute(name, origin.in_line(function, line))

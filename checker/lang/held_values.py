@@ -30,7 +30,7 @@ def list_held(value: Any) -> list[Any]:
     """Return the values inside a function or a standard wrapper, one level deep. Any other value has none."""
     cls = type(value)
     if cls is FunctionType:
-        return [*list_attached(value), *list_enclosed(value)]
+        return [*list_attached(value), *read_enclosed(value).values()]
     for wrapper, names in _WRAPPERS.items():
         if issubclass(cls, wrapper):
             return [getattr(value, name, None) for name in names]
@@ -54,10 +54,10 @@ def list_attached(function: FunctionType) -> list[Any]:
     return [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values(), *attributes]
 
 
-def list_enclosed(function: FunctionType) -> list[Any]:
-    """Return the values of a function's closure variables."""
-    values = []
-    for cell in function.__closure__ or ():
-        with suppress(ValueError):  # the variable is unbound
-            values.append(cell.cell_contents)
+def read_enclosed(function: FunctionType) -> dict[str, Any]:
+    """Return the names and values of a function's closure variables, without those that are unbound."""
+    values = {}
+    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
+        with suppress(ValueError):
+            values[name] = cell.cell_contents
     return values

@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import ast
 import sys
+from collections import namedtuple
 from collections.abc import Iterable, Iterator, Sequence
-from inspect import isclass, isfunction, ismodule
-from types import FunctionType
+from inspect import getattr_static, isclass, isfunction
+from types import DynamicClassAttribute, FunctionType, MemberDescriptorType
 from typing import Any
 
 from checker.lang import source
-from checker.lang.held_values import list_all_held
+from checker.lang.held_values import list_all_held, read_enclosed
 from checker.lang.hints import field_hints
 from checker.lang.node_class import BaseNode, Role, handled_types
-from checker.lang.owners import is_spec_code, location_of
+from checker.lang.owners import is_spec_module
 from checker.lang.plain import hints_in, unbounded_fields
 
 _STRING_TESTS = ("startswith", "endswith", "get", "count", "index")
+
+_FIELD_DESCRIPTORS = (MemberDescriptorType, DynamicClassAttribute, type(namedtuple("Pair", "first").first))
+"""The descriptors of slots, enumerations and named tuples, which only read a stored value."""
 
 
 def list_mentions(classes: Sequence[type[BaseNode]]) -> frozenset[str | int]:
@@ -27,22 +31,53 @@ def list_mentions(classes: Sequence[type[BaseNode]]) -> frozenset[str | int]:
     requested = {name for _, name, kind in unbounded_fields(requests) if kind is str}
     mentions: set[str | int] = set()
     for function, tree in trees:
-        scope = {
-            **_resolve_globals(function),
-            **function.__globals__,
-            **{name: value for cls in classes for name, value in vars(cls).items() if name.isupper()},
-        }
+        scope = _Scope(function, classes)
         for operands in _list_tests(tree):
+            values = {operand: list(_evaluate(operand, scope)) for operand in operands}
             # A test of `self.role` says nothing about requests, and every further string multiplies the states.
             is_closed = any(
-                isinstance(x, ast.Attribute) and x.attr not in textual and x.attr not in scope
+                isinstance(x, ast.Attribute) and x.attr not in textual and not _list_strings(values[x])
                 for x in operands
             )
-            values = (value for operand in operands for value in _evaluate(operand, scope))
-            mentions.update(x for x in values if type(x) is int or (type(x) is str and not is_closed))
+            constants = [value for operand in operands for value in values[operand]]
+            mentions.update(x for x in constants if type(x) is int)
+            if not is_closed:
+                mentions.update(_list_strings(constants))
         conditions = (x for node in ast.walk(tree) for x in _list_conditions(node))
         mentions.update("" for x in conditions if isinstance(x, ast.Attribute) and x.attr in requested)
     return frozenset(mentions)
+
+
+class _Scope:
+    """Resolves the names in a function. Where it cannot tell what a name means, it gives every candidate."""
+
+    def __init__(self, function: FunctionType, classes: Sequence[type[BaseNode]]) -> None:
+        self._names = function.__globals__ | read_enclosed(function)
+        self._classes = classes
+        self._modules = list(filter(is_spec_module, _list_named_values(function)))
+
+    def resolve(self, node: ast.AST) -> list[Any]:
+        """Return the values that a name or a dotted name may have."""
+        match node:
+            case ast.Name(name) if name in self._names:
+                return [self._names[name]]
+            case ast.Attribute(owner, name):
+                # A local variable may hold a node or a module. A node's field has no fixed value.
+                nodes = [cls for cls in self._classes if name not in field_hints(cls)]
+                owners = self.resolve(owner) or [*nodes, *self._modules]
+                return [value for each in owners if (value := _read_attribute(each, name)) is not None]
+        return []
+
+
+def _read_attribute(owner: Any, name: str) -> Any:
+    """Return an attribute without running a property, or None."""
+    value = getattr_static(owner, name, None)
+    return getattr(owner, name, None) if isinstance(value, _FIELD_DESCRIPTORS) else value
+
+
+def _list_strings(values: Iterable[Any]) -> list[str]:
+    """Return the strings among values. A member of a `StrEnum` becomes the plain string that it equals."""
+    return [str.__str__(value) for value in values if isinstance(value, str)]
 
 
 def _list_conditions(node: ast.AST) -> Sequence[ast.expr]:
@@ -58,34 +93,28 @@ def _list_functions(classes: Iterable[type[Any]]) -> list[FunctionType]:
     owners = [base for cls in classes for base in cls.__mro__ if base not in Role.__mro__]
     definitions: list[Any] = [*dict.fromkeys(owners)]
     for item in definitions:  # the list grows
-        namespace = vars(item) if isclass(item) else _resolve_globals(item)
-        for part in list_all_held(namespace.values()):
+        for part in list_all_held(vars(item).values() if isclass(item) else _list_named_values(item)):
             if not (isfunction(part) or isclass(part)) or part in definitions:
                 continue
-            if part.__module__ == item.__module__ or _is_of_spec(sys.modules.get(part.__module__)):
+            if part.__module__ == item.__module__ or is_spec_module(sys.modules.get(part.__module__)):
                 definitions.append(part)
     return [item for item in definitions if isfunction(item)]
 
 
-def _resolve_globals(function: FunctionType) -> dict[str, Any]:
+def _list_named_values(function: FunctionType) -> list[Any]:
     """Return the globals that a function names, and the attributes that it names in the spec's modules."""
     tree = source.code_node(function.__code__)
     if tree is None:
-        return {}
+        return []
     scope = function.__globals__
-    values = {node.id: scope[node.id] for node in source.nodes_in(tree, ast.Name) if node.id in scope}
+    values = [scope[node.id] for node in source.nodes_in(tree, ast.Name) if node.id in scope]
     attributes = [node.attr for node in source.nodes_in(tree, ast.Attribute)]
-    modules = list(filter(_is_of_spec, values.values()))
-    for module in modules:  # the list grows
-        named = {name: vars(module)[name] for name in attributes if name in vars(module)}
-        values = named | values
-        modules += [value for value in named.values() if _is_of_spec(value) and value not in modules]
+    modules = set()
+    for value in values:  # the list grows
+        if is_spec_module(value) and value not in modules:
+            modules.add(value)
+            values += [vars(value)[name] for name in attributes if name in vars(value)]
     return values
-
-
-def _is_of_spec(value: Any) -> bool:
-    """True for a module of the user or the library."""
-    return ismodule(value) and is_spec_code(location_of(value) or "<frozen builtins>")
 
 
 def _find_text_fields(classes: Sequence[type[BaseNode]], trees: Sequence[ast.AST]) -> set[str]:
@@ -132,14 +161,14 @@ def _list_tests(tree: ast.AST) -> Iterator[Sequence[ast.AST]]:
                 yield table, key
 
 
-def _evaluate(node: ast.AST, scope: dict[str, Any]) -> Iterator[Any]:
+def _evaluate(node: ast.AST, scope: _Scope) -> Iterator[Any]:
     """Yield the constants in an operand. A collection stands for its members."""
     match node:
         case ast.Constant(value):
             yield value
-        case ast.Name(name) | ast.Attribute(_, name):
-            value = scope.get(name)
-            yield from value if isinstance(value, tuple | list | set | frozenset | dict) else [value]
+        case ast.Name() | ast.Attribute():
+            for value in scope.resolve(node):
+                yield from value if isinstance(value, tuple | list | set | frozenset | dict) else [value]
         case ast.UnaryOp(ast.USub(), operand):
             yield from (-value for value in _evaluate(operand, scope) if type(value) is int)
         case ast.Dict(keys):

@@ -112,6 +112,12 @@ def is_spec_code(file: str) -> bool:
     return owner in (Owner.USER, Owner.LIBRARY) or (owner is Owner.INSTALLED and file in _adopted)
 
 
+def is_spec_module(value: object) -> bool:
+    """True for a module whose file is spec code."""
+    location = location_of(value)
+    return location is not None and is_spec_code(location)
+
+
 def file_of(frame: FrameType) -> str:
     """Return the source file of a frame. For generated code, return the file of the module whose globals it uses."""
     file = frame.f_code.co_filename

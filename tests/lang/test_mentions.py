@@ -1,4 +1,4 @@
-"""Clients send the strings that a handler compares with, also if the comparison is in another module of the spec."""
+"""Clients send the strings that a handler compares with, wherever in the spec they are defined."""
 
 import pytest
 
@@ -6,12 +6,42 @@ from checker.api import check_model
 from checker.library.discovery import find
 
 RULES = """
+from dataclasses import dataclass
+from enum import Enum, StrEnum
+from typing import NamedTuple
+
 ADMIN = "admin"
+
+class Verb(StrEnum):
+    DROP = "drop"
+
+class Mode(Enum):
+    FORCE = "force"
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    owner: str
+
+class Account(NamedTuple):
+    name: str
+
+SETTINGS = Settings("owner")
+ROOT = Account("root")
+
+def make_test(word):
+    return lambda op: op == word
+
+is_purge = make_test("purge")
 
 def is_drop(op):
     return op == "drop"
 
+def is_reset(op):
+    return op == "hidden"
+
 class Policy:
+    ADMIN = "policy"
+
     @staticmethod
     def is_reset(op):
         return op == "reset"
@@ -19,17 +49,25 @@ class Policy:
 
 SPEC = """
 from dataclasses import dataclass
+from typing import ClassVar
 
 from quorate import BaseNode, System, SystemState, always, frozen, on_request
 
 import {module} as rules
 from {module} import Policy, is_drop
 
+ADMIN = "own"
+
+def is_reset(op):
+    return False
+
 @dataclass(frozen=True)
 class Command:
     op: str
 
 class Server(BaseNode):
+    ADMIN: ClassVar[str] = "node"
+    keyword: ClassVar[str] = "keyword"
     is_damaged: bool = False
 
     @on_request
@@ -50,11 +88,21 @@ TESTS = {
     "function_of_module": "rules.is_drop(request.op)",
     "constant_of_module": "request.op == rules.ADMIN",
     "method": "Policy.is_reset(request.op)",
+    "hidden_function": "is_reset(request.op) or rules.is_reset(request.op)",
+    "global": "request.op == ADMIN",
+    "constant_of_class": "request.op == Policy.ADMIN",
+    "constant_of_node": "request.op == self.ADMIN",
+    "lower_case_constant_of_node": "request.op == self.keyword",
+    "str_enum": "request.op == rules.Verb.DROP",
+    "enum_value": "request.op == rules.Mode.FORCE.value",
+    "slot": "request.op == rules.SETTINGS.owner",
+    "named_tuple": "request.op == rules.ROOT.name",
+    "closure": "rules.is_purge(request.op)",
 }
 
 
 @pytest.mark.parametrize("case", TESTS)
-def test_a_string_in_another_module_is_sent(case, tmp_path):
+def test_a_compared_string_is_sent(case, tmp_path):
     (tmp_path / f"rules_{case}.py").write_text(RULES)
     spec = tmp_path / f"store_{case}.py"
     spec.write_text(SPEC.format(module=f"rules_{case}", test=TESTS[case]))

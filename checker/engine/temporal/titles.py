@@ -9,6 +9,7 @@ from typing import Any
 
 from checker.frontend.display.show import call, show
 from checker.lang import source
+from checker.lang.held_values import read_enclosed
 from checker.lang.temporal import (
     Always,
     Conjunction,
@@ -69,11 +70,7 @@ def _truncate(text: str) -> str:
 def _format_captured(function: FunctionType) -> str:
     """Format the values that a lambda captures."""
     values = []
-    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
-        try:
-            value = cell.cell_contents
-        except ValueError:
-            continue
+    for name, value in read_enclosed(function).items():
         if name != "self" and not callable(value):
             values.append(f"{name} = {show(value)}")
     return f" ({', '.join(values)})" if values else ""

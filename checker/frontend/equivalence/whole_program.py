@@ -25,7 +25,7 @@ from checker.frontend.references import has_hidden_inputs, lookup, static_value
 from checker.frontend.walker import Origin, Walker
 from checker.lang import protocol, source
 from checker.lang.cluster import Cluster
-from checker.lang.held_values import list_enclosed
+from checker.lang.held_values import read_enclosed
 from checker.lang.hints import all_type_arguments, field_hints, readable_hints, type_arguments
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, Role, S, Universe, constants_of
@@ -147,7 +147,7 @@ class WholeProgram(Walker):
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         """Record how a function uses names."""
-        self.follow([*vars(function).values(), *list_enclosed(function)], origin)
+        self.follow([*vars(function).values(), *read_enclosed(function).values()], origin)
         if not _is_written(function) or LOCAL_METHOD in vars(function):
             return
         if owner_of(function.__code__.co_filename) is Owner.INSTALLED:

@@ -36,7 +36,7 @@ from checker.frontend.references import (
     static_value,
 )
 from checker.frontend.walker import Origin, Walker
-from checker.lang.held_values import list_attached, list_enclosed
+from checker.lang.held_values import list_attached, read_enclosed
 from checker.lang.hints import sort_sizes
 from checker.lang.model import Universe, constants_of
 from checker.lang.owners import is_trusted_module
@@ -193,7 +193,7 @@ class Footprint(Walker):
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         """Scan one of the user's functions."""
         if is_trusted_module(function.__globals__.get("__name__")):  # a wrapper from the standard library
-            self.follow(list_enclosed(function), origin)
+            self.follow(read_enclosed(function).values(), origin)
         else:
             self._scan(function)
 
