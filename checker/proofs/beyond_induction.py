@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from attrs import evolve
 
+from checker.checking.caveats import add_warnings
 from checker.checking.selection import names_of
 from checker.checking.time_limits import has_expiring_keys
 from checker.engine.reference.clocks import CLOCK, STORE, service_types
@@ -35,7 +36,7 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
     """Return the result of a proof with the violations, bounds and warnings that only a search finds."""
     declaration, proof = request.declaration, result.proof
     assert proof is not None
-    result = _add_warnings(
+    result = _add_new_warnings(
         result,
         [*warn_of_unproved_claims(declaration.model, result), *warn_of_kept_values(declaration, result)],
     )
@@ -81,9 +82,8 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
         warnings.append(
             warn_of_unchecked_hangs(hangs, "A search has excluded it only for the model's own constants.")
         )
-    return _add_warnings(result, warnings)
+    return _add_new_warnings(result, warnings)
 
 
-def _add_warnings(result: Result, warnings: list[Diagnostic]) -> Result:
-    new = [warning for warning in warnings if warning not in result.warnings]
-    return evolve(result, notes=(*result.notes, *new), warnings=(*result.warnings, *new))
+def _add_new_warnings(result: Result, warnings: list[Diagnostic]) -> Result:
+    return add_warnings(result, *(warning for warning in warnings if warning not in result.warnings))

@@ -81,12 +81,10 @@ class _ReadFinder(Walker):
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         if not is_user_function(function):
             return
-        reads = attributes_read(function)
-        if node := source.code_node(function.__code__):
-            reads += [(name, p.lineno) for p in source.nodes_in(node, ast.MatchClass) for name in p.kwd_attrs]
+        node = source.code_node(function.__code__)
         locations = {
             name: Location(function.__code__.co_filename, line)
-            for name, line in reads
+            for name, line in attributes_read(function)
             if name not in self._ambiguous or node is None or _reads_from_world(function, node, name)
         }
         self.reads |= locations
