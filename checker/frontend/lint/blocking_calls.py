@@ -10,6 +10,7 @@ import ast
 import inspect
 from collections import defaultdict
 from collections.abc import Iterable
+from functools import partial
 from types import FunctionType
 from typing import Any, cast
 
@@ -119,27 +120,41 @@ class _Flow:
         return _join(after) if after else pending
 
     def visit(self, node: ast.AST, target: LintTarget, pending: Pending) -> Pending:
-        def run(nodes: Iterable[ast.AST]) -> Pending:
-            return self.run(nodes, target, pending)
-
-        children, jumps, visited = list(ast.iter_child_nodes(node)), len(self.jumps), len(self.visited)
+        if isinstance(node, ast.expr):
+            return self._visit_expression(node, target, pending)
+        run = partial(self.run, target=target, pending=pending)
         match node:
             case ast.FunctionDef() | ast.AsyncFunctionDef():
                 return pending
-            case ast.Await(value=ast.Call(func=callee, args=arguments, keywords=keywords)):
-                if (name := _name(callee, target)) in (
-                    "until",
-                    "wait_until",
-                ):  # the condition begins the next step
-                    return self.run([getattr(each, "body", each) for each in arguments], target, None)
-                pending = run([*ast.iter_child_nodes(callee), *arguments, *keywords])
-                return _join(
-                    [
-                        self.call(*each, pending)
-                        for each in self.definitions[name]
-                        if isinstance(each[0], ast.AsyncFunctionDef)
-                    ]
-                )  # it may never wait
+            case ast.AugAssign():
+                return run([node.target, node.value, node.target])
+            case ast.If():
+                return self._branch([node.body, node.orelse], target, run([node.test]))
+            case ast.Match():
+                return self._branch([[], *([case] for case in node.cases)], target, run([node.subject]))
+            case ast.While() | ast.For() | ast.AsyncFor():
+                return self._visit_loop(node, target, pending)
+            case ast.Try() | ast.TryStar():
+                return self._visit_try(node, target, pending)
+            case ast.With() | ast.AsyncWith():
+                prefix = "__a" if isinstance(node, ast.AsyncWith) else "__"
+                manager = node.items[0].context_expr
+                entered = self.use(f"{prefix}enter__", manager, target, run(node.items))
+                return self.use(f"{prefix}exit__", manager, target, self.run(node.body, target, entered))
+            case ast.Return() | ast.Raise():
+                self.returns.append(run(ast.iter_child_nodes(node)))
+                return None
+            case ast.Break() | ast.Continue():
+                self.jumps.append((type(node), pending))
+                return None
+        return run(ast.iter_child_nodes(node))
+
+    def _visit_expression(self, node: ast.expr, target: LintTarget, pending: Pending) -> Pending:
+        run = partial(self.run, target=target, pending=pending)
+        children = list(ast.iter_child_nodes(node))
+        match node:
+            case ast.Await(value=ast.Call() as call):
+                return self._visit_await(call, target, pending)
             case ast.Call(func=ast.Name(id="getattr"), args=[owner, ast.Constant(value=str(name)), *_]):
                 return run([ast.copy_location(ast.Attribute(owner, name, ast.Load()), node)])
             case ast.Call(func=ast.Attribute() as callee):
@@ -151,55 +166,50 @@ class _Flow:
             case ast.Attribute():  # a bound method, like a lambda, may be called repeatedly
                 return self.use(node.attr, node, target, self.use(node.attr, node, target, run(children)))
             case ast.Lambda():
-                return run([node.body] * 2)
+                return run([node.body, node.body])
             case ast.BoolOp():
                 return run(node.values) or run(node.values[:1])
-            case ast.AugAssign():
-                return run([node.target, node.value, node.target])
-            case ast.If() | ast.IfExp():
-                pending = run([node.test])
-                return _join(
-                    [run(each if isinstance(each, list) else [each]) for each in (node.body, node.orelse)]
-                )
-            case ast.Match():
-                pending = run([node.subject])
-                return _join([pending, *(run([case]) for case in node.cases)])
-            case ast.While() | ast.For() | ast.AsyncFor():
-                pending = run([node.test if isinstance(node, ast.While) else node.iter])
-                for _ in range(2):
-                    end = _join(
-                        [run(node.body), *(at for jump, at in self.jumps[jumps:] if jump is ast.Continue)]
-                    )
-                    pending = self.run(children[:1], target, end) or pending
-                exits, self.jumps[jumps:] = [at for _, at in self.jumps[jumps:]], []
-                return _join([run(node.orelse), *exits])
+            case ast.IfExp():
+                return self._branch([[node.body], [node.orelse]], target, run([node.test]))
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
                 first = node.generators[0]
-                return run([first.iter, *[*first.ifs, *(each for each in children if each is not first)] * 2])
-            case ast.Try() | ast.TryStar():
-                end = run([*node.body, *node.orelse])
-                pending = _join(self.visited[visited:])
-                return self.run(
-                    node.finalbody,
-                    target,
-                    _join(
-                        [end, *(run([each]) for each in node.handlers), pending if node.finalbody else None]
-                    ),
-                )
-            case ast.With() | ast.AsyncWith():
-                prefix, manager = (
-                    "__a" if isinstance(node, ast.AsyncWith) else "__",
-                    node.items[0].context_expr,
-                )
-                pending = self.use(f"{prefix}enter__", manager, target, run(node.items))
-                return self.use(f"{prefix}exit__", manager, target, run(node.body))
-            case ast.Return() | ast.Raise():
-                self.returns.append(run(children))
-                return None
-            case ast.Break() | ast.Continue():
-                self.jumps.append((type(node), pending))
-                return None
+                iteration = [*first.ifs, *(each for each in children if each is not first)]
+                return run([first.iter, *iteration, *iteration])
         return run(children)
+
+    def _branch(self, branches: Iterable[Iterable[ast.AST]], target: LintTarget, pending: Pending) -> Pending:
+        return _join([self.run(branch, target, pending) for branch in branches])
+
+    def _visit_await(self, call: ast.Call, target: LintTarget, pending: Pending) -> Pending:
+        name = _name(call.func, target)
+        if name in ("until", "wait_until"):  # the condition begins the next step
+            return self.run([getattr(each, "body", each) for each in call.args], target, None)
+        pending = self.run([*ast.iter_child_nodes(call.func), *call.args, *call.keywords], target, pending)
+        # An await ends the step, except that a coroutine of the spec may return without waiting.
+        coroutines = [each for each in self.definitions[name] if isinstance(each[0], ast.AsyncFunctionDef)]
+        return _join([self.call(*each, pending) for each in coroutines])
+
+    def _visit_loop(
+        self, node: ast.While | ast.For | ast.AsyncFor, target: LintTarget, pending: Pending
+    ) -> Pending:
+        first_jump = len(self.jumps)
+        pending = self.run([node.test if isinstance(node, ast.While) else node.iter], target, pending)
+        head = node.test if isinstance(node, ast.While) else node.target
+        for _ in range(2):  # the second pass pairs a call with one of the iteration before
+            end = self.run(node.body, target, pending)
+            continues = [at for jump, at in self.jumps[first_jump:] if jump is ast.Continue]
+            pending = self.run([head], target, _join([end, *continues])) or pending
+        exits = [at for _, at in self.jumps[first_jump:]]
+        del self.jumps[first_jump:]
+        return _join([self.run(node.orelse, target, pending), *exits])
+
+    def _visit_try(self, node: ast.Try | ast.TryStar, target: LintTarget, pending: Pending) -> Pending:
+        first_visit = len(self.visited)
+        end = self.run([*node.body, *node.orelse], target, pending)
+        raised = _join(self.visited[first_visit:])  # any part of the body may raise
+        handled = self._branch([[handler] for handler in node.handlers], target, raised)
+        uncaught = raised if node.finalbody else None
+        return self.run(node.finalbody, target, _join([end, handled, uncaught]))
 
 
 def _name(node: ast.expr, target: LintTarget) -> str:
