@@ -182,9 +182,9 @@ def _check(
     orders = () if declaration.tabulation else list_order_warnings(declaration)
     warnings = (*lints, *orders)
     chosen = select_checkable(declaration, options)
-    meter = (
-        start_meter() if trial.budget is None or cap_level.get() else start_meter().with_budget(trial.budget)
-    )
+    meter = start_meter()
+    if trial.budget is not None and not cap_level.get():
+        meter = meter.with_budget(trial.budget)
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
     declaration = refined.declaration
     abstract_fairness = fairness_of(refined.mappings) if options.temporal and not options.compact_bits else ()
@@ -197,6 +197,11 @@ def _check(
     if hangs and options.is_large:
         reason = "That needs the state graph, which --compact, --disk and --ray do not keep."
         hangs, warnings = (), (*warnings, warn_of_unchecked_hangs(hangs, reason))
+    liveness = None
+    if not declaration.tabulation:
+        liveness = liveness_of(
+            declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops, hangs=hangs
+        )
     task = Task(
         declaration=declaration,
         properties=chosen.properties,
@@ -208,11 +213,7 @@ def _check(
         may_tabulate=may_tabulate,
         trial=trial,
         temporal=temporal,
-        liveness=None
-        if declaration.tabulation
-        else liveness_of(
-            declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops, hangs=hangs
-        ),
+        liveness=liveness,
     )
     with attach_error_trace(declaration, meter):
         explored = explore_with_time_limits(task)
@@ -225,12 +226,8 @@ def _check(
         # Generated code leaves to CPython every step in which an order may matter.
         if explored.engine != "native" or explored.exploration.left_to_python:
             untried = tuple(warn_of_untried_orders(declaration, *(x.abstract for x in refined.mappings)))
-            if (
-                untried
-                and options.engine == "auto"
-                and explored.engine == "python"
-                and not explored.not_native
-            ):
+            may_compile = options.engine == "auto" and explored.engine == "python" and not explored.not_native
+            if untried and may_compile:
                 with suppress(QuorateError):
                     return _check(
                         declaration, evolve(options, engine="native"), start_meter, compare, trial, *given
