@@ -186,7 +186,8 @@ def _extreme(which: Any) -> Handler:
         default, numbers = None, [iteration.item]
         if "default" in keywords:
             default = scope.narrow(ctx.expr(keywords["default"], scope, iteration.item.type))
-            numbers += [default] if is_ordered(default.type) else []
+            if is_ordered(default.type):
+                numbers.append(default)
         type_ = _ordered_type(ctx, numbers, node)
         item = build.coerce(iteration.item, type_)
         if default is None or is_ordered(default.type):

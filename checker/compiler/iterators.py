@@ -184,11 +184,9 @@ def _flatten(call: _Call) -> Expr:
 def _islice(call: _Call) -> str:
     items, bounds = call.items(call.node.args[0], ordered=True), list(map(call.value, call.node.args[1:]))
     low, high, step = ("None", *bounds, "None") if len(bounds) == 1 else (*bounds, "None")[:3]
-    low, high, step = (
-        f"({low} or 0)",
-        f"(len({items}) if {high} is None else {high})",
-        f"(1 if {step} is None else {step})",
-    )
+    low = f"({low} or 0)"
+    high = f"(len({items}) if {high} is None else {high})"
+    step = f"(1 if {step} is None else {step})"
     kept = f"[x for i, x in enumerate({items}[{low} : {high}]) if i % {step} == 0]"
     return f"{kept} if {low} >= 0 and {high} >= 0 and {step} > 0 else stuck"
 

@@ -97,10 +97,8 @@ def _hull(types: list[FiniteType]) -> FiniteType | None:
         hulls = tuple(part for part in parts if part is not None)
         return TupleType(hulls) if len(hulls) == len(parts) else None
     bounds = [(type_.low, type_.high) for type_ in types if isinstance(type_, IntType)]
-    lows, highs = (
-        [low for low, _ in bounds if low is not None],
-        [high for _, high in bounds if high is not None],
-    )
+    lows = [low for low, _ in bounds if low is not None]
+    highs = [high for _, high in bounds if high is not None]
     if len(lows) == len(highs) == len(types):
         return IntType(min(lows), max(highs))
     return types[0] if all(type_ == types[0] for type_ in types) else None

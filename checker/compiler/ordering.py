@@ -66,7 +66,8 @@ def sort_key(ctx: Context, value: Expr, node: Any) -> tuple[Expr | None, bool]:
     keys, is_complete = [], True
     for part in parts:
         key, is_complete = sort_key(ctx, part, node)
-        keys += [] if key is None else [key]
+        if key is not None:
+            keys.append(key)
         if not is_complete:
             break
     return (build.make_tuple(keys) if keys else None), is_complete

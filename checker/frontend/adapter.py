@@ -551,7 +551,8 @@ class Adapter:
         """The mutable objects in globals and constants, by id."""
         parts = [getattr(self._isolated, name) for name in self._mutable]
         for part in parts:  # a constant has a finite type, and so no cycle
-            parts += () if isinstance(part, str | Enum) else contents(part)
+            if not isinstance(part, str | Enum):
+                parts += contents(part)
         objects = filter(is_mutable_value, (*self._guard.statics.objects.values(), *parts))
         return {id(value): value for value in objects}
 

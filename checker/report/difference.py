@@ -160,7 +160,8 @@ def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
     }
     notes = [*((label, ", ".join(names)) for label, names in lists.items() if names), *notes]
     texts = [*_list_budget_notes(diff)] if verbose or not diff.lost else []
-    texts += [f"{diff.not_lowered} {NOT_COMPARED}"] if diff.not_lowered and verbose else []
+    if diff.not_lowered and verbose:
+        texts.append(f"{diff.not_lowered} {NOT_COMPARED}")
     if not diff.lost:
         both = (each for each in diff.attempts if each.both)
         texts += [
@@ -168,7 +169,8 @@ def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
             for x in both
         ]
         texts += [describe_restriction(name) for name in diff.restricted]
-        notes += summarise_bounds(diff.first) if diff.first and not diff.same_steps else ()
+        if diff.first and not diff.same_steps:
+            notes += summarise_bounds(diff.first)
         if diff.only_new is not None and not (verbose or diff.gained):
             texts.append(
                 f"the new version can behave differently after {counted(diff.only_new.steps, 'step')}; --verbose shows how"

@@ -92,8 +92,10 @@ def _describe_history(judgement: Judgement) -> str:
     pending = sum(each.outcome is Outcome.UNKNOWN for each in operations)
     failed = sum(each.outcome is Outcome.FAIL for each in operations)
     parts = [counted(len(operations), "operation")]
-    parts += [f"{pending:,} of them without an answer"] if pending else []
-    parts += [f"{failed:,} failed"] if failed else []
+    if pending:
+        parts.append(f"{pending:,} of them without an answer")
+    if failed:
+        parts.append(f"{failed:,} failed")
     on = f" on {judgement.keys:,} keys" if judgement.keys > 1 else ""
     qualifier = "inferred to be" if judgement.inferred else "as"
     object_type = judgement.object if judgement.object.endswith("s") else f"a {judgement.object}"
@@ -108,7 +110,8 @@ def _format_violation(violation: Violation, object_type: str, model: str, width:
     )
     lines = [line(), *_wrapped(str(violation.anomaly or head), width, 0, "bold red")]
     if violation.anomaly is not None:
-        lines += _wrapped(head, width, 2) if culprit else []
+        if culprit:
+            lines += _wrapped(head, width, 2)
         lines += _wrapped(_describe_levels(violation.anomaly, object_type), width, 2)
     lines += [line(), line("  why", "bold")]
     for reason in violation.why:

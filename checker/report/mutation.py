@@ -70,12 +70,14 @@ def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False, verb
     lines = wrapped(mutation.spec + (f"  {mutation.seconds:.0f} s" if verbose else ""), width, 0, "bold")
     lines += [each for item in _describe_scope(mutation) for each in wrapped(item, width)]
     for title, mutants in _group_by_outcome(mutation, verbose=verbose):
-        lines += [line(), line(f"{title} ({len(mutants)})", "bold")] if mutants else []
+        if mutants:
+            lines += [line(), line(f"{title} ({len(mutants)})", "bold")]
         lines += [each for item in mutants for each in _format_mutant(item, mutation, width, verbose=verbose)]
     if mutation.stale:
         lines += [line(), line("baseline entries that match no mutant", "bold")]
         lines += [each for item in mutation.stale for each in wrapped(item, width, 2, "yellow")]
-    lines += wrapped(f"stopped: {mutation.stopped}", width, 0, "yellow") if mutation.stopped else []
+    if mutation.stopped:
+        lines += wrapped(f"stopped: {mutation.stopped}", width, 0, "yellow")
     lines.append(line(fit_verdict_line(mutation.exit_code, _count_outcomes(mutation)), "bold"))
     return render_lines(lines, width=width, colour=colour)
 

@@ -85,7 +85,8 @@ def render_brief(
         lines += _format_violations(result, width)
     else:
         lines += _format_summary(result, width)
-        lines += [line(), *table_lines(rows, width), line()] if rows else []
+        if rows:
+            lines += [line(), *table_lines(rows, width), line()]
         lines += label_lines(summarise_bounds(result), width)
     for prop in result.properties if witnesses else ():
         if prop.trace is not None and prop.verdict.evidence is not Evidence.VIOLATED:
@@ -189,7 +190,8 @@ def _format_violations(result: Result, width: int) -> list[Line]:
     lines, traces = [], []
     for prop in result.violated:
         is_repeated = prop.trace is not None and (prop.trace.steps, prop.trace.loop) in traces
-        traces += [] if prop.trace is None else [(prop.trace.steps, prop.trace.loop)]
+        if prop.trace is not None:
+            traces.append((prop.trace.steps, prop.trace.loop))
         lines.append(line())
         if len(result.violated) > 1:
             lines += wrapped(f"{prop.name}{', by the same steps' if is_repeated else ''}:", width, 0, _BAD)

@@ -57,10 +57,8 @@ def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> t
                 each for each in mark.targets if each not in known and not str(each).startswith(external)
             ]
             if unknown or type(getattr(model, name)) is not int:
-                what, instead = (
-                    f"`{name}` is a budget of faults, but not an int",
-                    "Give the number of faults.",
-                )
+                what = f"`{name}` is a budget of faults, but not an int"
+                instead = "Give the number of faults."
                 if unknown:
                     what = f"`{name}` is aimed at `{unknown[0]}`, which is no process, service or method of a service"
                     instead = suggestion(str(unknown[0]), known)

@@ -78,10 +78,8 @@ def list_frames(awaited: Any) -> Iterator[FrameType]:
             frame, awaited = awaited.gi_frame, awaited.gi_yieldfrom
         else:  # the result of `asend` or `__await__` has no attribute for what it wraps
             parts = gc.get_referents(awaited)
-            frame, awaited = (
-                None,
-                next((p for p in parts if isinstance(p, AsyncGeneratorType | CoroutineType)), None),
-            )
+            frame = None
+            awaited = next((p for p in parts if isinstance(p, AsyncGeneratorType | CoroutineType)), None)
         if frame is not None:
             yield frame
 

@@ -156,7 +156,8 @@ class _Graph:
         path.reverse()
         while (moves := pending.get(state := path[-1].state)) is not None:
             options[len(path) - 1] = self.moves[state]
-            path += [moves.pop()] if moves else []
+            if moves:
+                path.append(moves.pop())
             if not moves:
                 del pending[state]
         return path, options

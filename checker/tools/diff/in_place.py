@@ -50,7 +50,8 @@ def _classes_in(annotations: Iterable[Any]) -> list[type[Any]]:
         origin = get_origin(hint) or hint
         if isinstance(origin, type) and origin not in classes:
             classes.append(origin)
-            hints += field_hints(origin).values() if is_record_class(origin) and user_classes(origin) else ()
+            if is_record_class(origin) and user_classes(origin):
+                hints += field_hints(origin).values()
     return classes
 
 

@@ -145,10 +145,8 @@ class LargerSystems:
         request = evolve(
             self._searching.request, progress=check.options.progress, stopped=check.options.stopped
         )
-        searching, model = (
-            evolve(self._searching, request=request, failures={}),
-            self._instantiate(self._new, instance.limits),
-        )
+        searching = evolve(self._searching, request=request, failures={})
+        model = self._instantiate(self._new, instance.limits)
         with suppress(QuorateError, CannotLower):
             if (
                 model is not None

@@ -175,7 +175,8 @@ class DependencyGraph:
                 index for index in dict.fromkeys(self._writers.get((key, value), ())) if index != reader
             ]
             sources = [index for index in others if self._writes[key][index][-1] == value]
-            sources += [INITIAL] if value == self._spec.first(key) else []
+            if value == self._spec.first(key):
+                sources.append(INITIAL)
             if len(sources) > 1:
                 self.choices.append((reader, sources))
             elif sources or others:

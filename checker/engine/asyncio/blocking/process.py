@@ -113,10 +113,8 @@ class Process(Guest):
         self.state.wiring, self._stale = context.layout.wiring, stale
         self.farewells: dict[Any, RemoteCall] = {}
         self.tracked, self.is_testing = context.facts.tracked, False
-        self._hooks, self._orders = (
-            context.hooks if coverage is None else None,
-            dict[frozenset[Any], list[Any]](),
-        )
+        self._hooks = context.hooks if coverage is None else None
+        self._orders = dict[frozenset[Any], list[Any]]()
         self._calls, self.pid = count(1), 2 + crc32(name.encode()) % MAX_PID
         self._posted: list[RemoteCall] = []
         self._watched: dict[int, dict[str, Any]] = {}

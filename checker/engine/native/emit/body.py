@@ -333,7 +333,8 @@ class Body:
             return self.call_operation("bound", (type_,), self.argument(value))
         text = value.as_operand(SHIFT)
         tests = [f"{text} < {type_.low}"] if type_.low is not None else []
-        tests += [f"{text} > {type_.high}"] if type_.high is not None else []
+        if type_.high is not None:
+            tests.append(f"{text} > {type_.high}")
         return " || ".join(tests)
 
     # -- unions --

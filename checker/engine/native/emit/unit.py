@@ -143,10 +143,8 @@ class Unit:
         """Define a static bit set, or an array of bit sets if there are several masks, and return its name."""
         cached = self._tables.get((type_, masks))
         if cached is None:
-            c_type, values = (
-                self.types.name(type_),
-                [format_bit_set(self.layouts, type_, mask) for mask in masks],
-            )
+            c_type = self.types.name(type_)
+            values = [format_bit_set(self.layouts, type_, mask) for mask in masks]
             name = self.c_name("data", self.layouts.names.unused(to_snake_case(preferred).upper()))
             head = f"static const {c_type} {name}"
             array_lines = [f"{head}[{len(masks)}] = {{", *[f"    {row}," for row in values], "};"]

@@ -60,7 +60,8 @@ def _is(layouts: BaseLayouts, type_: UnionType, option: FiniteType) -> Definitio
         return build_function(name, "bool", parameter, f"return value->tag == {layouts.tag(option)};")
     low, high = _code_range(layouts, type_, option)
     tests = [f"value >= {low}"] if low else []
-    tests += [f"value < {high}"] if high < layouts.universe_size(type_) else []
+    if high < layouts.universe_size(type_):
+        tests.append(f"value < {high}")
     test = f"value == {low}" if high == low + 1 else " && ".join(tests)
     return build_function(
         name, "bool", parameter, f"return {test};" if test else "(void)value;\nreturn true;"
@@ -189,7 +190,8 @@ def _to_union(coercion: _Coercion, source: FiniteType, target: UnionType) -> lis
     layouts = coercion.layouts
     value = coercion.layouts.dereference(source, "value")
     lines = [_declare_result(layouts, target), *_convert_option(coercion, source, target, value)]
-    lines += ["return made;"] if layouts.is_scalar(target) else []
+    if layouts.is_scalar(target):
+        lines.append("return made;")
     void = ["(void)value;"] if layouts.representation(source) == "none" else []
     return [line for line in (*void, *lines) if line]
 

@@ -57,7 +57,8 @@ def _pack_union(layouts: BaseLayouts, type_: UnionType) -> Definition:
     for number, option in enumerate(canonical_options(type_)):
         member = payload_member(layouts, option)
         lines = [packer.put_code(f"UINT64_C({number})", width, Offset(0))] if number else []
-        lines += [packer.put(option, f"value->{member}", Offset(width))] if member else []
+        if member:
+            lines.append(packer.put(option, f"value->{member}", Offset(width)))
         arms.append((layouts.tag(option), "\n".join([*filter(None, lines), "break;"])))
     return packer.build_pack_function([format_switch("value->tag", arms)])
 
@@ -68,7 +69,8 @@ def _unpack_union(layouts: BaseLayouts, type_: UnionType) -> Definition:
     for number, option in enumerate(options):
         member = payload_member(layouts, option)
         lines = [f"out->tag = {layouts.tag(option)};"]
-        lines += [packer.get(option, f"out->{member}", Offset(width))] if member else []
+        if member:
+            lines.append(packer.get(option, f"out->{member}", Offset(width)))
         label = "default" if number == len(options) - 1 else str(number)
         arms.append((label, "\n".join([*lines, "break;"])))
     switch = format_switch(packer.get_code(width, Offset(0)), arms).replace("case default:", "default:")

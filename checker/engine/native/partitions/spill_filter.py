@@ -73,10 +73,8 @@ class SpillFilter:
             call("filter_add", words, len(words), buffer, count)
         passed, total, hashes = 0, 0, ctypes.c_uint64()
         for first in range(0, states, chunk_size):
-            indices, front = (
-                range(first, min(first + chunk_size, states)),
-                address + passed * files.state_bytes,
-            )
+            indices = range(first, min(first + chunk_size, states))
+            front = address + passed * files.state_bytes
             files.read(number, indices, front)
             passed += int(call("filter_pass", words, len(words), front, len(indices), ctypes.byref(hashes)))
             total += hashes.value

@@ -90,6 +90,7 @@ class Identities:
             if isinstance(option, SortType) and self.occur_in(option):
                 high = low + option.size
                 tests = [f"value >= {low}"] if low else []
-                tests += [f"value < {high}"] if high < layouts.universe_size(type_) else []
+                if high < layouts.universe_size(type_):
+                    tests.append(f"value < {high}")
                 ranges.append((option, low, " && ".join(tests)))
         return ranges

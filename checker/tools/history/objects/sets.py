@@ -166,10 +166,8 @@ def _describe_incomparable(
     first_read: Operation, second_read: Operation, first: Members, second: Members
 ) -> str:
     """Describe two reads that each contain a value that the other lacks."""
-    only_first, only_second = (
-        format_values(as_returned(first_read, first)),
-        format_values(as_returned(second_read, second)),
-    )
+    only_first = format_values(as_returned(first_read, first))
+    only_second = format_values(as_returned(second_read, second))
     return (
         f"a read of process {first_read.process} found {only_first} and not {only_second}, and one of process {second_read.process} found {only_second} "
         f"and not {only_first}: nothing is ever removed, so neither can have come first"
