@@ -19,7 +19,11 @@ from checker.lang.plain import hints_in, unbounded_fields
 
 _STRING_TESTS = ("startswith", "endswith", "get", "count", "index")
 
-_FIELD_DESCRIPTORS = (MemberDescriptorType, DynamicClassAttribute, type(namedtuple("Pair", "first").first))
+_FIELD_DESCRIPTORS = (
+    MemberDescriptorType,
+    DynamicClassAttribute,
+    type(vars(namedtuple("Pair", "first"))["first"]),
+)
 """The descriptors of slots, enumerations and named tuples, which only read a stored value."""
 
 
