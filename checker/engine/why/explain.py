@@ -162,6 +162,8 @@ def diagnose_disabled(
             return Disabled(("not enabled: it ends without returning anything; is a `return` missing?",))
         if outcome is not None and outcome.value is not None:
             return Disabled(("a fault action, which the model's bounds rule out in this state",))
+        if outcome is not None and outcome.passed_tests:
+            return Disabled(("not enabled: no test stops it, but a step must change the state",))
         if outcome is None or not outcome.tests:
             return Disabled(("not enabled",))
         guard = outcome.tests[-1]

@@ -75,13 +75,14 @@ class Walk:
     """The result of interpreting a function call.
 
     `value` is the return value, and `reason` explains it. `tests` are the branch conditions that were
-    evaluated.
+    evaluated. `passed_tests` is true if the call ran to its end with a statement after its last test.
     """
 
     value: Any
     reason: Reason | None
     tests: tuple[Reason, ...] = field(factory=tuple)
     returned: bool = True
+    passed_tests: bool = False
 
 
 def walk(function: Callable[..., Any], arguments: tuple[Any, ...], depth: int = 0) -> Walk | None:
@@ -103,7 +104,7 @@ def walk(function: Callable[..., Any], arguments: tuple[Any, ...], depth: int = 
         return Walk(result.value, result.reason, tuple(walker.tests))
     except Exception:
         return None
-    return Walk(None, None, tuple(walker.tests), returned=False)
+    return Walk(None, None, tuple(walker.tests), returned=False, passed_tests=walker.passed_tests)
 
 
 class Walker:
@@ -121,6 +122,7 @@ class Walker:
         self.local = local
         self.depth = depth
         self.tests: list[Reason] = []
+        self.passed_tests = False
         self.loops: dict[str, Any] = {}
         self.file = function.__code__.co_filename
 
@@ -141,6 +143,7 @@ class Walker:
             case ast.If(test=test, body=body, orelse=orelse):
                 reason = self.explain(test)
                 self.tests.append(reason)
+                self.passed_tests = False
                 self.run(body if reason.value else orelse)
             case ast.For(target=target, iter=iterable, body=body, orelse=orelse):
                 for item in self.canonical(self.evaluate(iterable)):
@@ -152,6 +155,7 @@ class Walker:
                 self.run_match(node)
             case _:
                 self.execute(node)
+                self.passed_tests = True
 
     def run_return(self, value: ast.expr) -> None:
         """Evaluate the expression of a `return` statement, and raise Returned."""
