@@ -94,8 +94,8 @@ def raised(
         instead = "Test for the case first, or fix the expression shown here."
     if (step := ProcessView(declaration).steps.get(action.name)) is not None:
         subject = f"the process `{step.process.name}`"
-        why = "No `raise` statement causes it, and nothing catches it."
-        instead = "Test for the case first, or fix the expression shown here."
+        why = "No `raise` statement causes it, so it counts as a mistake in the spec, even under `except Exception`."
+        instead = "Test for the case first, catch the error by its name, or fix the expression shown here."
     return _in_state(
         state,
         SpecError(

@@ -113,7 +113,7 @@ def await_binding(b: Builder, awaited: Binding, node: ast.expr | ast.stmt) -> Bi
     return b.refuse(
         "await",
         "this is not a call of an `async def` that the checker can find",
-        "Annotate the service's field in the state, or remove `await` if the function is not async.",
+        "Remove `await` if the function is not async. Otherwise annotate the service's field in the state.",
         node,
     )
 
