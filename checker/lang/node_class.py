@@ -23,7 +23,7 @@ from inspect import Parameter, isfunction
 from math import inf
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NoReturn, TypeVar, get_origin, overload
 
-from attrs import frozen
+from attrs import frozen, has
 
 from checker.lang import source
 from checker.lang.bounds import Between, Bound, BoundsSearch, Durability, Durable, MaxLen
@@ -319,6 +319,12 @@ def _declare_fields(cls: type[BaseNode]) -> None:
             raise node_error(
                 f"`{name}` has options that a node's field cannot have", f"Write {name}: ... = ...", at()
             )
+        elif has(type(value)) and type(value).__hash__ is None:
+            what = (
+                f"the first value of `{name}` is a `{type(value).__name__}`, which is a mutable attrs class"
+            )
+            instead = "Write @dataclass above that class, or @frozen if its fields never change."
+            raise node_error(what, instead, at(), why="The checker treats every attrs class as immutable.")
         elif name in own or len(cls.__bases__) > 1:
             is_marked = any(isinstance(mark, Durability) for mark in marks)
             fields[name] = hint if is_marked else Annotated[hint, Durability(durable=False)]

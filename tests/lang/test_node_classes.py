@@ -217,6 +217,13 @@ def test_a_request_without_bounds_is_sampled_with_a_warning(load):
         ("self.count += ", "self.cuont = ", "`cuont` is not a field", "cuont"),
         ("self.count += ", "self.stride = ", "`stride` cannot be changed", "self.stride = "),
         ("seen: list[str] = []", "seen: list[str]", "has no first value", "seen:"),
+        pytest.param(
+            "class Peer(BaseNode, replies=Pong):",
+            "import attrs\n@attrs.define\nclass Log: ...\nclass Peer(BaseNode, replies=Pong):\n    log: Log = Log()",
+            "Write @dataclass above that class",
+            "log: Log",
+            id="mutable attrs default",
+        ),
         ("seen: list[str] = []", "seen = []", "all nodes would share it", "class Peer("),
         ("def first", "def reply", "hides a part of `BaseNode`", "def reply"),
         ("def start(self)", "def __init__(self)", "defines `__init__`", "__init__"),
