@@ -79,20 +79,20 @@ class Reading(int):
 
 
 class _Offsets(dict[Any, int]):
-    """The offsets of a clock, which call `record` when the time of some node is read."""
+    """The offsets of a clock, which call `record` with each node whose time is read."""
 
-    record: Callable[[], None]
+    record: Callable[[Any], None]
 
     def get(self, node: Any, default: Any = None, /) -> Any:
         if node is not None:
-            self.record()
+            self.record(node)
         return super().get(node, default)
 
 
 class DeadlineProbe:
     """Collects the latest deadline. It is `ticks` after a state that was probed, and `culprit` tests it.
 
-    `drifting` has the paths of the clocks that allow drift, and from which the spec reads the time of a node.
+    `drifting` has the nodes whose time the spec reads, by the path of their clock, if that allows drift.
     """
 
     def __init__(self, system: ReferenceSystem, spans: Mapping[str, int]) -> None:
@@ -100,7 +100,7 @@ class DeadlineProbe:
         self._system, self._adapter, self._spans = system, system.declaration.adapter, spans
         self.ticks = 0
         self.culprit: str | None = None
-        self.drifting: set[str] = set()
+        self.drifting: dict[str, list[Any]] = {}
 
     def probe(self, start: State, steps: Steps, end: State) -> None:
         """Run every property and action in the state `end`, to which the `steps` lead from `start`."""
@@ -120,6 +120,10 @@ class DeadlineProbe:
                             start, (*steps, (index, arguments)), self._system.processes.title(action.name)
                         )
 
+    def _record_node(self, path: str, node: Any) -> None:
+        if node not in (nodes := self.drifting.setdefault(path, [])):
+            nodes.append(node)
+
     def _replay(self, start: State, steps: Steps, culprit: str) -> Any:
         """Take steps without freezing the state, which has no room for a `Reading`."""
 
@@ -133,7 +137,7 @@ class DeadlineProbe:
             clock.now = clock.horizon = Reading(clock.now, clock.now + FAR, self._spans.get(path, 0), record)
             if clock.max_drift and not clock.offsets:
                 clock.offsets = _Offsets()
-                clock.offsets.record = partial(self.drifting.add, path)
+                clock.offsets.record = partial(self._record_node, path)
         for index, arguments in steps:
             action = declaration.actions[index]
             state = self._adapter.run_in_place(action.function, action.parameters, state, arguments)

@@ -222,7 +222,7 @@ def _check(
         reject_approximations(declaration, limits)
     if not explored.exploration.violations:
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
-        warnings += tuple(warn_of_service_limits(declaration))
+        warnings += tuple(warn_of_service_limits(declaration, is_complete=explored.exploration.complete))
         # Generated code leaves to CPython every step in which an order may matter.
         if explored.engine != "native" or explored.exploration.left_to_python:
             untried = tuple(warn_of_untried_orders(declaration, *(x.abstract for x in refined.mappings)))

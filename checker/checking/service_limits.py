@@ -3,19 +3,29 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from types import CodeType
 from typing import Any
 
-from checker.engine.reference.clocks import BUCKET, QUEUE, TABLE, find_services, service_types
+from checker.engine.reference.clocks import (
+    BUCKET,
+    LOCKING_TABLE,
+    QUEUE,
+    TABLE,
+    find_services,
+    is_never_key,
+    service_types,
+)
 from checker.engine.reference.system import ReferenceSystem
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.stray_statements import find_stray_statements
+from checker.frontend.terminated_keys import find_terminated_keys
 from checker.lang import source
 from checker.lang.errors import Location, counted
 from checker.lang.types import MapType
+from checker.lang.wrappers import as_written
 from checker.result.diagnostics import Diagnostic, WarningCode
 
 
@@ -40,7 +50,7 @@ def describe_service_limits(declaration: Declaration) -> list[str]:
     return texts
 
 
-def warn_of_service_limits(declaration: Declaration) -> Iterator[Diagnostic]:
+def warn_of_service_limits(declaration: Declaration, *, is_complete: bool) -> Iterator[Diagnostic]:
     """Yield a warning for each missing behaviour of a service that the code of a searched model can meet."""
     codes = _list_codes(declaration)
     called = declaration.tabulation.list_called() if declaration.tabulation else set()
@@ -60,6 +70,15 @@ def warn_of_service_limits(declaration: Declaration) -> Iterator[Diagnostic]:
                 "commits it. Put it inside `async with table.transaction() as tx`."
             )
             yield Diagnostic(WarningCode.SUSPICIOUS_CODE, text, at)
+    if is_complete and not declaration.tabulation and service_types(declaration, LOCKING_TABLE):
+        actions = (as_written(action.function) for action in declaration.actions)
+        yield from warn_of_terminated_keys(
+            (function.__code__ for function in actions if hasattr(function, "__code__")),
+            lambda path, key: (
+                is_never_key(declaration, LOCKING_TABLE, "locks", key)
+                and path in dict(_list_initial(declaration, LOCKING_TABLE))
+            ),
+        )
     waits = called & {"LockingTable.delete", "LockingTable.compare_and_set"}
     if waits and called >= {"LockingTransaction.delete", "LockingTransaction.put"}:
         text = (
@@ -67,6 +86,23 @@ def warn_of_service_limits(declaration: Declaration) -> Iterator[Diagnostic]:
             "that deletes the row and inserts it again. Inside a transaction, that is checked."
         )
         yield Diagnostic(WarningCode.MODEL_LIMIT, text)
+
+
+def warn_of_terminated_keys(
+    codes: Iterable[CodeType], is_never_locked: Callable[[str, Any], bool]
+) -> Iterator[Diagnostic]:
+    """Yield a warning for each literal key of `terminate` for which `is_never_locked(path, key)` is true.
+
+    The table cannot reject that call, because it does not know whether the row is locked in some other state.
+    """
+    for code in dict.fromkeys(codes):
+        for path, key, at in find_terminated_keys(code):
+            if is_never_locked(path, key):
+                text = (
+                    f"{format_place(at)}: no transaction ever locks the row {key!r} of `{path}`, so this "
+                    "`terminate` aborts none. Pass the key of a row that a transaction writes or locks."
+                )
+                yield Diagnostic(WarningCode.SUSPICIOUS_CODE, text, at)
 
 
 def _list_initial(declaration: Declaration, service: str) -> list[tuple[str, Any]]:

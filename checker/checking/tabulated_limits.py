@@ -6,16 +6,18 @@ import ast
 import re
 from collections import defaultdict
 from collections.abc import Iterator
+from functools import partial
 from types import CodeType
 from typing import Any
 
+from checker.checking.service_limits import warn_of_terminated_keys
 from checker.engine.asyncio.context import is_in_package
 from checker.engine.asyncio.declaration import Tabulation
 from checker.engine.asyncio.shared_state import Value
 from checker.engine.asyncio.snapshots import has_immutable_part, thaw
 from checker.engine.asyncio.step import format_duration
 from checker.engine.asyncio.tables import Tables
-from checker.engine.reference.clocks import CLOCK, find_services
+from checker.engine.reference.clocks import CLOCK, LOCKING_TABLE, find_services
 from checker.frontend.display.process_view import format_place
 from checker.frontend.orders import BUILT_SET
 from checker.frontend.processes import REQUESTED
@@ -103,6 +105,7 @@ def list_warnings(tabulation: Tabulation, exploration: Exploration) -> Iterator[
         yield Diagnostic(WarningCode.SUSPICIOUS_CODE, text)
     if exploration.complete:
         yield from _check_labels(tables)
+        yield from warn_of_terminated_keys(tabulation.list_codes(), partial(_is_never_locked, tables))
     yield from _check_identity_tests(tables)
     if exploration.complete:
         for number, budget in enumerate(tables.budgets):
@@ -191,6 +194,17 @@ def _check_labels(tables: Tables) -> Iterator[Diagnostic]:
 def _list_services(tables: Tables, index: int, value: Value, kind: str) -> dict[str, Any]:
     name = tables.context.layout.names[index]
     return dict(find_services(thaw(value.snapshot, Iteration()), kind, name))
+
+
+def _is_never_locked(tables: Tables, path: str, key: Any) -> bool:
+    """True if `path` is a `LockingTable` in which no state has a lock on a key."""
+    layout, name = tables.context.layout, re.split(r"[.\[]", path)[0]
+    if name not in layout.indices or name in layout.live:
+        return False
+    index = layout.indices[name]
+    states = (_list_services(tables, index, value, LOCKING_TABLE) for value in layout.values[index].values())
+    locks = [list(services[path].locks) for services in states if path in services]
+    return bool(locks) and not any(key in locked for locked in locks)
 
 
 def _check_services(tables: Tables) -> Iterator[Diagnostic]:

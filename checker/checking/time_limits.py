@@ -28,7 +28,7 @@ from attrs import evolve
 from checker.checking.deadline_probe import DeadlineProbe, Steps
 from checker.checking.engines import explore
 from checker.checking.task import Explored, Task
-from checker.engine.reference.clocks import CLOCK, STORE, Clocks, find_services, service_types
+from checker.engine.reference.clocks import CLOCK, STORE, Clocks, find_services, is_never_key, service_types
 from checker.engine.reference.hangs import Activity, HangDetector
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.bounds import general_path
@@ -91,7 +91,7 @@ def explore_with_time_limits(task: Task) -> Explored:
             warnings += _check_expiry(clocks, sample)
         if has_clocks:
             bounds, spans = _find_horizons(clocks, sample)
-            warnings += _check_deadlines(clocks, sample, spans)
+            warnings += _check_deadlines(clocks, sample, spans, is_complete=exploration.complete)
         if (
             deadlock
             and has_clocks
@@ -153,7 +153,9 @@ def _find_horizons(clocks: Clocks, sample: Sample) -> tuple[list[BoundReached], 
     return list(bounds.values()), spans
 
 
-def _check_deadlines(clocks: Clocks, sample: Sample, spans: Mapping[str, int]) -> Iterator[Diagnostic]:
+def _check_deadlines(
+    clocks: Clocks, sample: Sample, spans: Mapping[str, int], *, is_complete: bool
+) -> Iterator[Diagnostic]:
     """Warn if the spec can tell a wait as long as the whole horizon from a much longer one."""
 
     def compare(state: State, extra: int, seen: set[State], probe: DeadlineProbe | None = None) -> str | None:
@@ -173,6 +175,8 @@ def _check_deadlines(clocks: Clocks, sample: Sample, spans: Mapping[str, int]) -
             f"s.{path}.drift(node, forward), or assume exact clocks with Clock(max_drift=0)."
         )
         yield Diagnostic(WarningCode.MODEL_LIMIT, text)
+    elif is_complete:
+        yield from _check_nodes(clocks.system.declaration, probe.drifting)
     culprit = differing or probe.culprit
     if culprit is None or not spans:
         return
@@ -195,6 +199,18 @@ def _check_deadlines(clocks: Clocks, sample: Sample, spans: Mapping[str, int]) -
             f"action that calls s.{path}.tick()."
         )
     yield Diagnostic(WarningCode.CLOCK_HORIZON, text)
+
+
+def _check_nodes(declaration: Declaration, read: Mapping[str, list[Any]]) -> Iterator[Diagnostic]:
+    """Warn of a node whose time is read, but whose clock never drifts, although others do."""
+    for path, nodes in read.items():
+        wrong = [repr(node) for node in nodes if is_never_key(declaration, CLOCK, "offsets", node)]
+        if wrong:
+            text = (
+                f"the time of {min(wrong)} is read from `{path}`, but that clock never drifts. Pass `time` and "
+                "`sleep` the same node as `drift`, or no node for the true time."
+            )
+            yield Diagnostic(WarningCode.MODEL_LIMIT, text)
 
 
 def _find_difference(

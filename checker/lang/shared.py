@@ -100,6 +100,13 @@ class Shared:
                 raise TypeError(f"`{cls.__name__}` has no field `{name}`: {nearest(name, fields)}")
         for name in fields:
             setattr(self, name, values[name] if name in values else initial_value(cls, name))
+        # A ready-made service lists its budgets. A test in its methods would cost every proof a lemma.
+        for name in getattr(cls, "__quorate_budgets__", ()):
+            if isinstance(budget := getattr(self, name), int | float) and budget < 0:
+                raise TypeError(
+                    f"`{name}` of `{cls.__name__}` is {budget}, which would act as 0 and not as unlimited: "
+                    "write 0 or a positive number"
+                )
 
     def __eq__(self, other: object) -> bool:
         return vars(self) == vars(other) if type(other) is type(self) else NotImplemented

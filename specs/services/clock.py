@@ -29,6 +29,8 @@ class Clock(Shared):
     max_drift: int = 1
     offsets: dict[Any, int] = {}  # only of the clocks that are wrong
 
+    __quorate_budgets__ = ("horizon", "max_drift")  # must not be negative
+
     def time(self, node: Any = None) -> int:
         """Return the time on a node's clock; without a node, the true time."""
         return self.now + self.offsets.get(node, 0)

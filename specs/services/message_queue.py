@@ -26,6 +26,8 @@ class MessageQueue(Service):
     sent: int = 0
     lost_acks: int = 1
 
+    __quorate_budgets__ = ("lost_acks",)  # must not be negative
+
     async def send(self, body: Any) -> int:
         """Add a message, and return its id."""
         self.sent += 1

@@ -44,6 +44,8 @@ class ObjectStore(Service):
     objects: dict[Any, Any] = {}
     conflicts: int = 0  # how many more conditional writes can raise ConditionalRequestConflict
 
+    __quorate_budgets__ = ("conflicts",)  # must not be negative
+
     async def get(self, key: Any) -> StoredObject:
         """Return the body and the ETag of an object. Raises NoSuchKey."""
         if key not in self.objects:

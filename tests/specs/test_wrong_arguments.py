@@ -4,7 +4,7 @@ import asyncio
 from functools import partial
 
 import pytest
-from quorate import KeyValueStore, check, prove
+from quorate import Clock, KeyValueStore, MessageQueue, ObjectStore, check, prove
 
 from checker.lang.errors import SpecError
 from checker.result.diagnostics import WarningCode
@@ -67,6 +67,49 @@ def test_a_wrong_argument_is_an_error_in_an_action(service, call, message, engin
     members = f"@action\ndef wrong(self, s, node: Node):\n    s.x.{call}"
     with pytest.raises(SpecError, match=message):
         check(build_spec(tmp_path, service, "await step()", members=members), engine=engine)
+
+
+@pytest.mark.parametrize(
+    ("service", "name"),
+    [(Clock, "max_drift"), (Clock, "horizon"), (MessageQueue, "lost_acks"), (ObjectStore, "conflicts")],
+)
+def test_a_negative_budget_is_an_error(service, name):
+    assert getattr(service(**{name: 0}), name) == 0
+    with pytest.raises(TypeError, match=f"`{name}` of `{service.__name__}` is -1"):
+        service(**{name: -1})
+    with pytest.raises(TypeError, match=f"`{name}` of `Mine` is -1"):
+        type("Mine", (service,), {name: -1})()
+
+
+@pytest.mark.parametrize(
+    ("drifting", "read", "is_wrong"),
+    [
+        ("node", "me", False),
+        ("node", "", False),
+        ("('host', node)", "('host', me)", False),
+        ("'a'", "'a'", False),
+        ("node", "'me'", True),
+        ("node", "Node", True),
+        ("('host', node)", "me", True),
+        ("'a'", "'b'", True),
+    ],
+)
+def test_reading_the_time_of_a_node_that_never_drifts_gets_a_warning(drifting, read, is_wrong, tmp_path):
+    members = f"@action\ndef drift(self, s, node: Node):\n    s.x.drift({drifting}, True)"
+    result = check(build_spec(tmp_path, "Clock", f"s.n = s.x.time({read})", members=members), engine="python")
+    assert any("that clock never drifts" in warning for warning in result.warnings) == is_wrong
+
+
+@pytest.mark.parametrize("engine", ["python", "asyncio"])
+@pytest.mark.parametrize(
+    ("key", "wrong"), [("'job'", "'jobs'"), ("('job', 1)", "'job'")], ids=["typo", "tuple"]
+)
+def test_terminating_a_row_that_is_never_locked_gets_a_warning(key, wrong, engine, tmp_path):
+    body = f"try:\n    async with s.x.transaction() as tx:\n        await tx.put({key}, 1)\nexcept Exception:\n    pass"
+    members = f"@action\ndef disconnect(self, s):\n    s.x.terminate({key})\n    s.x.terminate({wrong})"
+    result = check(build_spec(tmp_path, "LockingTable", body, members=members), engine=engine)
+    lines = [read_line(each.at) for each in result.warnings if each.code is WarningCode.SUSPICIOUS_CODE]
+    assert [line.strip() for line in lines] == [f"s.x.terminate({wrong})"]
 
 
 def test_a_float_is_accepted_if_it_is_a_whole_number():

@@ -9,15 +9,19 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import State, Transition
 from checker.frontend.declared import Declaration
 from checker.lang.errors import SpecError
+from checker.lang.freezing import thaw
 from checker.lang.introspection import is_record_class
 from checker.lang.plain import field_names, python_class
 from checker.lang.type_parts import all_parts
-from checker.lang.types import RecordType
+from checker.lang.types import MapType, RecordType
 
 CLOCK, STORE = "specs.services.clock.Clock", "specs.services.key_value_store.KeyValueStore"
 TABLE, QUEUE = "specs.services.table.Table", "specs.services.message_queue.MessageQueue"
-BUCKET = "specs.services.object_store.ObjectStore"
+BUCKET, LOCKING_TABLE = "specs.services.object_store.ObjectStore", "specs.services.table.LockingTable"
 """The ready-made services by name. The checker does not import the library."""
+
+MAX_KEYS = 10_000
+"""Maximum number of keys that `is_never_key` enumerates. A larger type may have any key."""
 
 PERIOD = 840
 """Leaps are multiples of this, so that they keep the remainder of the time for every divisor up to 8."""
@@ -31,6 +35,17 @@ def service_types(declaration: Declaration, service: str) -> list[RecordType]:
     """Return the types in the state that derive from a ready-made service."""
     records = (part for part in all_parts(declaration.state) if isinstance(part, RecordType))
     return [record for record in records if _is_service(python_class(record.cls), service)]
+
+
+def is_never_key(declaration: Declaration, service: str, field: str, key: Any) -> bool:
+    """After a complete search: True if the inferred types show that a dict of a service never has a key."""
+    types = [dict(record.fields)[field] for record in service_types(declaration, service)]
+    return bool(types) and all(
+        isinstance(each, MapType)
+        and each.key.count() <= MAX_KEYS
+        and not any(thaw(each.key, member) == key for member in each.key.members())
+        for each in types
+    )
 
 
 def find_services(value: Any, service: str, path: str = "") -> Iterator[tuple[str, Any]]:
