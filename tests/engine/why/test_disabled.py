@@ -26,5 +26,5 @@ class Pipeline(Model[Build]):
 
 def test_an_action_that_changes_nothing_does_not_blame_its_guard():
     report = render(check_model(Pipeline(), engine="python"))
-    assert "build: not enabled, since" in report
-    assert "verify: not enabled: no test stops it, but a step must change the state" in report
+    assert "build(): not enabled, since" in report
+    assert "verify(): not enabled: no test stops it, but a step must change the state" in report
