@@ -147,10 +147,10 @@ def test_a_violation_after_free_play_has_its_decisive_step_and_comparison():
 
 def test_free_play_lets_time_pass_and_shows_the_countdowns():
     explorer = make_explorer(
-        f"{Path(__file__).parents[1] / 'lang' / 'test_time.py'}:Detector", "period=3", "patience=5"
+        f"{Path(__file__).parents[1] / 'lang' / 'test_time.py'}:Detector", "nodes=2", "period=3", "patience=5"
     )
     view, countdowns = explorer.look({}), []
     for _ in range(5):
         countdowns += [timer["ticks"] for timer in view["scene"]["timers"] if timer["text"] == "suspect"]
         view = play(explorer, view, 1)
-    assert countdowns == [5, 4, 3, 2]
+    assert countdowns == [5, 5, 4, 3, 2]  # the first step delivers a heartbeat, which takes no time
