@@ -58,8 +58,9 @@ def _warn_of_skipped_goals(result: Result, goals: Collection[str]) -> Result:
     names = ", ".join(f"`{name}`" for name in skipped)
     subject = f"the goal {names} was" if len(skipped) == 1 else f"the goals {names} were"
     text = (
-        f"{subject} not checked. Only the recheck does that, and it did not finish or did not run. Leave out "
-        "--no-larger-bounds (in Python, pass larger_bounds=True). To skip goals, use --no-temporal (temporal=False)."
+        f"{subject} not checked. Only the recheck does that, and it did not finish or did not run. Run "
+        "`quorate check` without --no-larger-bounds (in Python, pass larger_bounds=True). To skip goals, add "
+        "--no-temporal (temporal=False)."
     )
     return add_warnings(result, Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=skipped[0]))
 

@@ -1,4 +1,4 @@
-"""Renders a result as JSON with the schema `quorate.result/1`; docs/json-formats.md documents every key.
+"""Renders a result as JSON with the schema `quorate.result/1`; docs/schemas/result.json documents every key.
 
 Within a schema, keys may be added but never change their meaning.
 """
