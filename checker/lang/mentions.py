@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections import namedtuple
 from collections.abc import Iterable, Iterator, Sequence
-from inspect import getattr_static, isclass, isfunction
-from types import DynamicClassAttribute, FunctionType, MemberDescriptorType
+from inspect import isclass, isfunction
 from typing import Any
 
 from checker.lang import source
-from checker.lang.held_values import list_all_held, read_enclosed
+from checker.lang.constant_flow import Scope, build_scopes, list_members, list_named_values
+from checker.lang.held_values import list_all_held
 from checker.lang.hints import field_hints
 from checker.lang.node_class import BaseNode, Role, handled_types
 from checker.lang.owners import is_spec_module
@@ -19,69 +18,29 @@ from checker.lang.plain import hints_in, unbounded_fields
 
 _STRING_TESTS = ("startswith", "endswith", "get", "count", "index")
 
-_FIELD_DESCRIPTORS = (
-    MemberDescriptorType,
-    DynamicClassAttribute,
-    type(vars(namedtuple("Pair", "first"))["first"]),
-)
-"""The descriptors of slots, enumerations and named tuples, which only read a stored value."""
-
 
 def list_mentions(classes: Sequence[type[BaseNode]]) -> frozenset[str | int]:
     """Return the values in the comparisons, patterns and lookups of these classes, and of the functions that they call."""
-    trees = [(f, node) for f in _list_functions(classes) if (node := source.code_node(f.__code__))]
-    textual = _find_text_fields(classes, [tree for _, tree in trees])
+    definitions = _list_definitions(classes)
+    trees = {f: node for f in filter(isfunction, definitions) if (node := source.code_node(f.__code__))}
+    textual = _find_text_fields(classes, list(trees.values()))
     requests = [each for cls in classes for each in handled_types(cls, "request")]
     requested = {name for _, name, kind in unbounded_fields(requests) if kind is str}
     mentions: set[str | int] = set()
-    for function, tree in trees:
-        scope = _Scope(function, classes)
+    for scope in build_scopes(trees, classes, list(filter(isclass, definitions))):
+        tree = scope.tree
         for operands in _list_tests(tree):
-            values = {operand: list(_evaluate(operand, scope)) for operand in operands}
+            mentions.update(number for operand in operands for number in _list_numbers(operand, scope))
             # A test of `self.role` says nothing about requests, and every further string multiplies the states.
             is_closed = any(
-                isinstance(x, ast.Attribute) and x.attr not in textual and not _list_strings(values[x])
+                isinstance(x, ast.Attribute) and x.attr not in textual and not scope.has_strings(x)
                 for x in operands
             )
-            constants = [value for operand in operands for value in values[operand]]
-            mentions.update(x for x in constants if type(x) is int)
             if not is_closed:
-                mentions.update(_list_strings(constants))
+                mentions.update(text for operand in operands for text in scope.list_strings(operand))
         conditions = (x for node in ast.walk(tree) for x in _list_conditions(node))
         mentions.update("" for x in conditions if isinstance(x, ast.Attribute) and x.attr in requested)
     return frozenset(mentions)
-
-
-class _Scope:
-    """Resolves the names in a function. Where it cannot tell what a name means, it gives every candidate."""
-
-    def __init__(self, function: FunctionType, classes: Sequence[type[BaseNode]]) -> None:
-        self._names = function.__globals__ | read_enclosed(function)
-        self._classes = classes
-        self._modules = list(filter(is_spec_module, _list_named_values(function)))
-
-    def resolve(self, node: ast.AST) -> list[Any]:
-        """Return the values that a name or a dotted name may have."""
-        match node:
-            case ast.Name(name) if name in self._names:
-                return [self._names[name]]
-            case ast.Attribute(owner, name):
-                # A local variable may hold a node or a module. A node's field has no fixed value.
-                nodes = [cls for cls in self._classes if name not in field_hints(cls)]
-                owners = self.resolve(owner) or [*nodes, *self._modules]
-                return [value for each in owners if (value := _read_attribute(each, name)) is not None]
-        return []
-
-
-def _read_attribute(owner: Any, name: str) -> Any:
-    """Return an attribute without running a property, or None."""
-    value = getattr_static(owner, name, None)
-    return getattr(owner, name, None) if isinstance(value, _FIELD_DESCRIPTORS) else value
-
-
-def _list_strings(values: Iterable[Any]) -> list[str]:
-    """Return the strings among values. A member of a `StrEnum` becomes the plain string that it equals."""
-    return [str.__str__(value) for value in values if isinstance(value, str)]
 
 
 def _list_conditions(node: ast.AST) -> Sequence[ast.expr]:
@@ -92,33 +51,18 @@ def _list_conditions(node: ast.AST) -> Sequence[ast.expr]:
     return node.values if isinstance(node, ast.BoolOp) else ()
 
 
-def _list_functions(classes: Iterable[type[Any]]) -> list[FunctionType]:
-    """Return the methods of these classes, and the functions that they lead to in the modules of the spec."""
+def _list_definitions(classes: Iterable[type[Any]]) -> list[Any]:
+    """Return these classes, and the functions and classes that they lead to in the modules of the spec."""
     owners = [base for cls in classes for base in cls.__mro__ if base not in Role.__mro__]
     definitions: list[Any] = [*dict.fromkeys(owners)]
     for item in definitions:  # the list grows
-        for part in list_all_held(vars(item).values() if isclass(item) else _list_named_values(item)):
-            if not (isfunction(part) or isclass(part)) or part in definitions:
-                continue
-            if part.__module__ == item.__module__ or is_spec_module(sys.modules.get(part.__module__)):
+        named = [*vars(item).values(), *item.__bases__] if isclass(item) else list_named_values(item)
+        for value in list_all_held(named):
+            part = value if isfunction(value) or isclass(value) else type(value)
+            is_own = part.__module__ == item.__module__ or is_spec_module(sys.modules.get(part.__module__))
+            if is_own and part not in definitions:
                 definitions.append(part)
-    return [item for item in definitions if isfunction(item)]
-
-
-def _list_named_values(function: FunctionType) -> list[Any]:
-    """Return the globals that a function names, and the attributes that it names in the spec's modules."""
-    tree = source.code_node(function.__code__)
-    if tree is None:
-        return []
-    scope = function.__globals__
-    values = [scope[node.id] for node in source.nodes_in(tree, ast.Name) if node.id in scope]
-    attributes = [node.attr for node in source.nodes_in(tree, ast.Attribute)]
-    modules = set()
-    for value in values:  # the list grows
-        if is_spec_module(value) and value not in modules:
-            modules.add(value)
-            values += [vars(value)[name] for name in attributes if name in vars(value)]
-    return values
+    return definitions
 
 
 def _find_text_fields(classes: Sequence[type[BaseNode]], trees: Sequence[ast.AST]) -> set[str]:
@@ -165,17 +109,18 @@ def _list_tests(tree: ast.AST) -> Iterator[Sequence[ast.AST]]:
                 yield table, key
 
 
-def _evaluate(node: ast.AST, scope: _Scope) -> Iterator[Any]:
-    """Yield the constants in an operand. A collection stands for its members."""
+def _list_numbers(node: ast.AST, scope: Scope) -> Iterator[int]:
+    """Yield the integer constants in an operand. A collection stands for its members."""
+    values: Iterable[Any] = ()
     match node:
         case ast.Constant(value):
-            yield value
+            values = [value]
         case ast.Name() | ast.Attribute():
-            for value in scope.resolve(node):
-                yield from value if isinstance(value, tuple | list | set | frozenset | dict) else [value]
+            values = (member for value in scope.resolve(node) for member in list_members(value))
         case ast.UnaryOp(ast.USub(), operand):
-            yield from (-value for value in _evaluate(operand, scope) if type(value) is int)
+            values = (-number for number in _list_numbers(operand, scope))
         case ast.Dict(keys):
-            yield from (value for key in keys if key for value in _evaluate(key, scope))
+            values = (number for key in keys if key for number in _list_numbers(key, scope))
         case ast.Tuple() | ast.List() | ast.Set() | ast.BinOp():
-            yield from (value for part in ast.iter_child_nodes(node) for value in _evaluate(part, scope))
+            values = (number for part in ast.iter_child_nodes(node) for number in _list_numbers(part, scope))
+    yield from (value for value in values if type(value) is int)

@@ -1,8 +1,12 @@
 """Clients send the strings that a handler compares with, wherever in the spec they are defined."""
 
+from dataclasses import dataclass
+
 import pytest
+from quorate import BaseNode, on_request
 
 from checker.api import check_model
+from checker.lang.mentions import list_mentions
 from checker.library.discovery import find
 
 RULES = """
@@ -32,6 +36,26 @@ def make_test(word):
     return lambda op: op == word
 
 is_purge = make_test("purge")
+
+ALIASES = {"remove": "unlink"}
+
+def equals(op, word="default"):
+    return op == word
+
+def is_in_local(op):
+    words = ("first", "second")
+    return any(op == word for word in words)
+
+def get_password():
+    return "secret"
+
+class Filter:
+    WORD = "filtered"
+
+    def rejects(self, op):
+        return op == self.WORD
+
+FILTER = Filter()
 
 def is_drop(op):
     return op == "drop"
@@ -68,6 +92,7 @@ class Command:
 class Server(BaseNode):
     ADMIN: ClassVar[str] = "node"
     keyword: ClassVar[str] = "keyword"
+    unchanged: str = "unchanged"
     is_damaged: bool = False
 
     @on_request
@@ -97,6 +122,18 @@ TESTS = {
     "enum_value": "request.op == rules.Mode.FORCE.value",
     "slot": "request.op == rules.SETTINGS.owner",
     "named_tuple": "request.op == rules.ROOT.name",
+    "field_that_never_changes": "request.op == self.unchanged",
+    "class_of_node": "request.op == self.__class__.ADMIN",
+    "method_of_instance": "rules.FILTER.rejects(request.op)",
+    "constructor": "request.op in frozenset({'drop'})",
+    "members_of_enum": "request.op in list(rules.Verb)",
+    "keys": "request.op in rules.ALIASES.keys()",
+    "item": "request.op == rules.ALIASES['remove']",
+    "argument": "rules.equals(request.op, 'passed')",
+    "keyword_argument": "rules.equals(request.op, word='passed')",
+    "default": "rules.equals(request.op)",
+    "local_variable": "rules.is_in_local(request.op)",
+    "result": "request.op == rules.get_password()",
     "closure": "rules.is_purge(request.op)",
 }
 
@@ -108,3 +145,21 @@ def test_a_compared_string_is_sent(case, tmp_path):
     spec.write_text(SPEC.format(module=f"rules_{case}", test=TESTS[case]))
     result = check_model(find(str(spec))(), deadlock=False, engine="python")
     assert [prop.name for prop in result.violated] == ["is_intact"]
+
+
+@dataclass(frozen=True)
+class Command:
+    op: str
+
+
+class Replica(BaseNode):
+    role: str = "follower"
+
+    @on_request
+    def serve(self, request: Command) -> None:
+        if self.role == "follower" and request.op == "promote":
+            self.role = "leader"
+
+
+def test_the_strings_of_a_role_are_not_sent():
+    assert list_mentions([Replica]) == {"promote"}
