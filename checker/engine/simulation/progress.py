@@ -9,7 +9,7 @@ client waits for that node's reply, and sends another request only if the goal r
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple
@@ -229,7 +229,9 @@ class _Ending(Ending):
     def _pursue_with_requests(self, goal: Goal) -> None:
         cluster, start, function = self.cluster, self.length, goal.function
         assert function is not None
-        types = self._shuffle_types(self.nodes, Random(self._progress.seed))
+        types = deque(self._shuffle_types(self.nodes, Random(self._progress.seed)))
+        # An ending has only a few submissions, so each further attempt begins with another type.
+        types.rotate(self._progress.failures[self.name])
 
         def measure() -> Any:
             return cluster.evaluate(function, cluster.world, returns=int | float | tuple)
@@ -246,7 +248,7 @@ class _Ending(Ending):
             offers = ((node, self._draw_commands(node, cls, self.random)) for node in nodes for cls in types)
             self._submit(offers, find_unmet)
             # The first accepted request is kept. If that were always a read, no write would get time to commit.
-            types[:] = [*types[1:], *types[:1]]
+            types.rotate(-1)
 
         try:
             self.pursue(find_unmet, submit)

@@ -122,6 +122,7 @@ def test_an_unusual_spec_does_not_hide_its_mistake(cls, name):
         (unusual_clusters.NamedNodes, ""),
         (unusual_clusters.Flood, ""),
         (unusual_clusters.Ticks, ""),
+        (unusual_clusters.MostlyReads, ""),
         (unusual_clusters.TwoSlots, "beyond the crashes that the spec declares, the spec raises IndexError"),
         (unusual_clusters.Tolerant, ""),
     ],

@@ -288,3 +288,60 @@ class Tolerant(System[Candidate]):
     @always
     def one_leader(self, w: SystemState[Candidate]) -> bool:
         return sum(node.leads for node in w.nodes.values()) <= 1
+
+
+@dataclass(frozen=True)
+class Lookup: ...
+
+
+@dataclass(frozen=True)
+class Scan: ...
+
+
+class SlowStarter(BaseNode, replies=Ping):
+    """Ignores writes until it has warmed up, which takes several rounds."""
+
+    warmth: int = 0
+    is_dirty: bool = False
+    committed: int = 0
+
+    def start(self) -> None:
+        self.set_timer("warm_up")
+
+    @on_timer
+    def warm_up(self) -> None:
+        if self.warmth < 8:
+            self.warmth += 1
+            self.set_timer("warm_up")
+
+    @on_request
+    def write(self, request: Ping) -> None:
+        if self.warmth < 8:
+            self.reply(Ping())
+        else:
+            self.is_dirty = True
+            self.set_timer("flush")
+
+    @on_timer
+    def flush(self) -> None:
+        if self.is_dirty:
+            self.is_dirty = False
+            self.committed += 1
+
+    @on_request
+    def look_up(self, request: Lookup) -> None:
+        self.reply(Ping())
+
+    @on_request
+    def scan(self, request: Scan) -> None:
+        self.reply(Ping())
+
+
+@frozen
+class MostlyReads(System[SlowStarter]):
+    """Only one of its three types of request makes progress."""
+
+    nodes: int = 2
+    requests: int = 2
+    crashes: int = 0
+    commits = Goal.grows(lambda w: sum(node.committed for node in w.nodes.values()))
