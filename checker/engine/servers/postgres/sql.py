@@ -174,6 +174,8 @@ class Statement:
 
     def locks_after_read(self, tables: Collection[str], opaque: Collection[str]) -> bool:
         """True for a query that may get a lock after others have changed what it read. Only a locked row is read again."""
+        if self.verb == "prepare":  # EXECUTE never pauses, since its text does not show what it locks
+            return self._takes_advisory_lock or not self.words.isdisjoint({"for", *_WRITES})
         has_lock = self._takes_advisory_lock or self._may_lock_rows
         if self.is_write or not has_lock or self.words.isdisjoint({*tables, *opaque}):
             return False
@@ -191,7 +193,10 @@ class Statement:
         tree = self._tree
         if not self.is_write:
             tables = [] if tree is None else self._list_locked_reads(keys)
-            return len(tables) == 1 and not _is_unique(tables[0], _list_fixed(tree), keys)
+            if len(tables) != 1:
+                return False
+            # The WHERE of an outer query applies only after an inner one has chosen and locked its rows.
+            return not _is_unique(tables[0], _list_fixed(tables[0].parent_select or tree), keys)
         if tree is None or self._takes_advisory_lock or not self.words.isdisjoint(opaque):
             return True
         tables = list(tree.find_all(exp.Table))

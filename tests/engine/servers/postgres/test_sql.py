@@ -2,6 +2,7 @@
 
 import pytest
 
+from checker.engine.servers.postgres.sql import Statement
 from checker.lang.errors import SpecError
 from tests.engine.servers.postgres.scripts import CELLS, LOST, X, Y, put, search
 
@@ -362,7 +363,7 @@ LIMITS = {
     "SAMPLED": (["SELECT random() < 2"], ["SELECT gen_random_uuid() IS NULL", "SELECT 'random()'"]),
     "STALE": (
         [f"{X} AND pg_try_advisory_xact_lock(1)", f"{X} AND NOT EXISTS (SELECT FROM seat) FOR UPDATE SKIP LOCKED", "SELECT v FROM vacant WHERE k = 'x' FOR UPDATE NOWAIT",
-         f"{X} AND NOT EXISTS (SELECT FROM seat) FOR UPDATE"],
+         f"{X} AND NOT EXISTS (SELECT FROM seat) FOR UPDATE", "PREPARE p AS SELECT k FROM cell LIMIT 1 FOR UPDATE"],
         ["SELECT pg_try_advisory_xact_lock(1)", f"{LOCK_X} OF cell NOWAIT", f"UPDATE cell SET v = 1 WHERE k = 'x' AND v = ({LOCK_X} SKIP LOCKED)"],
     ),
     "CACHED": (["SELECT nextval('batches')"], ["SELECT nextval('tokens')"]),
@@ -425,3 +426,10 @@ def test_creating_what_exists_only_takes_its_lock():
 def test_a_result_that_differs_between_runs_is_refused():
     with pytest.raises(SpecError, match="another result"):
         search(["SELECT txid_current()"])
+
+
+def test_only_the_query_that_locks_can_select_its_row_by_key():
+    keys = {"cell": [frozenset({"k"})]}
+    outer = Statement("SELECT k FROM (SELECT k FROM cell LIMIT 1 FOR UPDATE) c WHERE k = 'x'")
+    assert outer.needs_pause(keys, ())
+    assert not Statement("SELECT k FROM cell WHERE k = 'x' FOR UPDATE").needs_pause(keys, ())
