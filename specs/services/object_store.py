@@ -90,8 +90,8 @@ class ObjectStore(Service):
         return keys
 
     def _check(self, key: Any, if_match: ETag | str | None, must_be_new: bool) -> None:
-        if isinstance(key, StoredObject | ETag):
-            reject_call("the first argument is the key of an object, and not the object or its ETag")
+        if isinstance(key, StoredObject):
+            reject_call("the first argument is the key of an object, and not the object")
         if if_match is not None and not isinstance(if_match, ETag) and if_match != "*":
             reject_call("`if_match` takes an ETag: write `if_match=stored.etag`")
         if (

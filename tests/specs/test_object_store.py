@@ -245,3 +245,13 @@ def test_a_missing_409_is_reported_for_a_conditional_write(model, warns, engine)
     result = check(model(), engine=engine)
     assert result.exit_code == 0
     assert any("409" in warning for warning in result.warnings) == warns
+
+
+def test_an_etag_may_be_a_key():
+    async def store_by_content():
+        bucket = ObjectStore()
+        etag = await bucket.put("draft", 1)
+        await bucket.put(etag, 1)
+        return await bucket.get(etag)
+
+    assert asyncio.run(store_by_content()).body == 1
