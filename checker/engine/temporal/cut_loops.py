@@ -4,8 +4,8 @@ The lasso search never steps beyond a bound. So if a claim holds and a bound was
 
 1. If every path decides the claim before it leaves the bounds, the bounds do not matter.
 2. Otherwise the model is unrolled beyond its bounds, and a fair lasso that violates the claim there gives a
-warning. If there is none, it is unrolled again with a lookahead, to catch behaviour that changes only further
-out.
+warning. Unless that unrolling is exact, the model is unrolled again with a lookahead, to catch behaviour that
+changes only further out. That may also show that the first lasso came only from merging states.
 3. Only an exact unrolling without such a lasso clears the claim. Any other case is undecided and also gives a
 warning.
 
@@ -68,13 +68,17 @@ class CutLoops:
         counter = automaton_of(claim.counter)
         if self.graph.find(_until_exit(counter, self.source.letters.beyond), (), beyond=True) is None:
             return None
+        leaving = None
         for unrolled in self._unrollings():
             lasso = unrolled.graph.find(counter, claim.constraints)
             if lasso is None and unrolled.is_exact:
                 return None
-            leaving = None if lasso is None else unrolled.exit_of(lasso)
-            if leaving is not None:
-                return _bound_warning(WarningCode.LOOP_BEYOND_BOUND, claim.name, self._describe(*leaving))
+            if leaving is None and lasso is not None:
+                leaving = unrolled.exit_of(lasso)
+            if leaving is not None and unrolled.is_exact:
+                break
+        if leaving is not None:
+            return _bound_warning(WarningCode.LOOP_BEYOND_BOUND, claim.name, self._describe(*leaving))
         if (details := self._describe_lost_goal(claim, bounds)) is not None:
             return _bound_warning(WarningCode.LOOP_BEYOND_BOUND, claim.name, details)
         names = ", ".join(BOUNDARY if bound.kind == "boundary" else f"`{bound.bound}`" for bound in bounds)

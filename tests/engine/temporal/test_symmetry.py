@@ -292,6 +292,12 @@ def agree(model: Asked) -> None:
             assert not refuted(graph, declared.function(model), fair)
 
 
+def test_a_lasso_that_only_merged_states_have_leaves_no_claim_undecided() -> None:
+    """Links are only added, so every behaviour ends soon after it leaves the boundary."""
+    model = Asked(peers=3, rules=((0, 0, 1, 1), (0, 1, 0, 1)), most_links=2)
+    assert get_verdicts(run(model, keep_going=True))["comes_to_rest"] is True
+
+
 @settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(WEBS)
 def test_symmetry_changes_no_verdict_of_a_random_web(model: Asked) -> None:
