@@ -95,7 +95,9 @@ def raised(
     if (step := ProcessView(declaration).steps.get(action.name)) is not None:
         subject = f"the process `{step.process.name}`"
         why = "No `raise` statement causes it, so it counts as a mistake in the spec, even under `except Exception`."
-        instead = "Test for the case first, catch the error by its name, or fix the expression shown here."
+        instead = "Test for the case first, or fix the expression shown here."
+        if isinstance(error, LookupError | ArithmeticError):
+            instead += f" If the code expects this error, write `except {type(error).__name__}`."
     return _in_state(
         state,
         SpecError(
