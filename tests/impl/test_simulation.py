@@ -40,6 +40,8 @@ IN_THE_WORLD = {
     "raft-lost-disk-early": "a disk is lost before all nodes have met",
     "two-phase-commit-sites-stay-down": "whoever has crashed stays down",
     "three-phase-commit-sites-false-suspicion": "timers fire though nobody has crashed",
+    "reference-sequential-store-claims-linearizable": "its users expect too much",
+    "reference-timestamp-store-claims-sequential": "its users expect too much",
 }
 """Broken variants whose nodes do nothing wrong, and what the world does instead."""
 
