@@ -20,7 +20,7 @@ from checker.lang.node_class import BaseNode
 from checker.lang.node_handlers import parts_of
 from checker.lang.node_picture import describe_changes, format_record
 from checker.lang.protocol import Send
-from checker.lang.system_cluster import LOSE_DISK, list_environment_methods
+from checker.lang.system_cluster import LOSE_DISK, TICK, list_environment_methods
 from checker.lang.values import order
 from checker.lang.views import TraceStep, format_value
 from checker.lang.world import Asking, Copy, Firing, Packet, Starting, Unwritten, list_repeated_replies
@@ -105,6 +105,8 @@ def build_caption(
             and action in list_environment_methods(type(model))
         ):
             return _describe_node_step(model, step)
+        if isinstance(model, Cluster) and action == TICK and action in list_environment_methods(type(model)):
+            return _call_hook(model, step) or "Time advances by one tick."
         return _call_hook(model, step)
     except Exception as error:
         return f"{action.replace('_', ' ')} (`caption` raised {type(error).__name__}: {error})"
