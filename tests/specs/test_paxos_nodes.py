@@ -44,7 +44,7 @@ def with_history(*sent: OneA | OneB | TwoA | TwoB) -> State:
 
 def test_with_reliable_delivery_a_value_is_chosen_and_learned() -> None:
     """With two nodes, no loss and no crash, there is no fair lasso."""
-    result = check(PaxosNodesReliable(acceptors=2, max_in_flight=2, requests=1), engine="python")
+    result = check(PaxosNodesReliable(acceptors=2, max_in_flight=3, requests=1), engine="python")
     for name in ("a_value_is_eventually_chosen", "a_value_is_eventually_learned"):
         assert result[name].verdict.evidence is Evidence.WITHIN_BOUNDS
 
