@@ -28,6 +28,7 @@ from checker.lang.values import order
 from checker.library.discovery import find, library
 from specs.consensus.zab_store import ZabStore
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
+from specs.reference.zab import ReferenceZab
 from specs.store.world import Image
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
@@ -102,6 +103,11 @@ def keep_one_value_per_key(image: Image) -> Image:
     )
 
 
+def deliver_only_from_history(node: Any) -> Any:
+    """Otherwise one member of a set may raise and another be false, and CPython's order decides which comes first."""
+    return evolve(node, delivered=min(node.delivered, len(node.history)))
+
+
 def states_of(declaration: Declaration, number: int) -> list[tuple[Any, Any]]:
     """Pairs of reachable and random states on which to compare."""
     samples = sample_states(declaration, number)
@@ -109,6 +115,8 @@ def states_of(declaration: Declaration, number: int) -> list[tuple[Any, Any]]:
         samples = [evolve(state, nodes=state.nodes.map(keep_one_copy_per_key)) for state in samples]
     if isinstance(getattr(samples[0], "store", None), Image):
         samples = [evolve(state, store=keep_one_value_per_key(state.store)) for state in samples]
+    if isinstance(declaration.model, ReferenceZab):
+        samples = [evolve(state, nodes=state.nodes.map(deliver_only_from_history)) for state in samples]
     states = [*reachable(declaration, number), *samples]
     return list(zip(states, states[1:] + states[:1], strict=True))
 

@@ -15,7 +15,7 @@ from checker.compiler.compile_model import compile_model
 from checker.library.discovery import library
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.interpreter.test_against_cpython import BROKEN, declare_spec
-from tests.manifest import PYTHON_ONLY, TOO_LARGE
+from tests.manifest import PROVES, PYTHON_ONLY, TOO_LARGE
 from tests.proofs.symbolic.oracles import OracleComparison, assert_all_agree
 
 SPECS = [entry.id for entry in library()[0] if entry.id not in PYTHON_ONLY | TOO_LARGE]
@@ -54,6 +54,16 @@ LARGE = (
 """Specs of which formulas take long to make; those of Zab take minutes each, and are not made at all here."""
 
 
+REFERENCES = [spec for spec in SPECS if spec.startswith("reference-") and spec not in BROKEN]
+"""Their proofs are for any size. With the default constants, the formulas for one size are mostly too large."""
+
+FIT_BY_DEFAULT = ("reference-failure-detector", "reference-pessimistic-lock")
+SMALLEST = {"nodes": 2, "requests": 1, "max_in_flight": 1, "crashes": 0}
+
+TOO_MANY_OUTPUTS = ("reference-raft", "reference-zab")
+"""A step may lose any subset of its messages, and these have more than a formula can list."""
+
+
 def sample_reachable(system: InterpretedSystem, walks: int, steps: int) -> list[Any]:
     """Return the last states of some random walks."""
     random = Random(1)
@@ -74,7 +84,7 @@ def agree(spec: str, constants: dict[str, Any], walks: int) -> None:
 
 
 @pytest.mark.parametrize(
-    "spec", [spec for spec in SPECS if spec not in BROKEN and not spec.startswith(LARGE)]
+    "spec", [spec for spec in SPECS if spec not in (*BROKEN, *REFERENCES) and not spec.startswith(LARGE)]
 )
 def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
     """Uses the default constants.
@@ -82,6 +92,12 @@ def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
     Broken variants are left out: their IR differs little, and the translation to the IR is tested elsewhere.
     """
     agree(spec, {}, 30)
+
+
+@pytest.mark.parametrize("spec", [spec for spec in REFERENCES if spec not in (*PROVES, *TOO_MANY_OUTPUTS)])
+def test_a_reference_means_the_same_as_a_formula(spec: str) -> None:
+    """Uses the smallest instance, or the default one where that fits."""
+    agree(spec, {} if spec in FIT_BY_DEFAULT else SMALLEST, 20)
 
 
 @pytest.mark.parametrize(("spec", "constants"), OTHERS, ids=[f"{s} {c}" for s, c in OTHERS])
