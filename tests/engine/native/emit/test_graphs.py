@@ -36,6 +36,8 @@ HOSTED = {
     "raft-any-size",  # the history records a candidate's own vote in a term beyond the bound
     "reference-raft-proof",  # likewise
     "multi-paxos-proof",
+    "reference-three-phase-commit-proof",
+    "reference-zab-proof",
     "grow-only-counter-adds",  # double counting takes the counters beyond their bounds
     "grow-only-counter-one-entry",
     "versioned-counter-sketch",
