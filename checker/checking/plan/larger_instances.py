@@ -59,11 +59,8 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
         if type(value) is not int or list_sorts(cls, name) or name in marks:
             continue
         larger = raise_bounds(model, ((name, value + 1),)) if name in marked or name not in written else None
-        with suppress(CallError):  # the constant is outside its type
-            if larger is not None and (
-                name in marked or ((new := written_types(larger)) != types and not _narrows(types, new))
-            ):
-                bounds[name] = value
+        if larger is not None and (name in marked or _widens(types, larger)):
+            bounds[name] = value
     return bounds
 
 
@@ -71,6 +68,19 @@ def list_search_bounds(cls: type[Any]) -> list[str]:
     """Return the constants that the class, or a base, has marked `SearchBound`."""
     hints = (pair for base in cls.__mro__ if attrs.has(base) for pair in field_hints(base).items())
     return [*{name: None for name, hint in hints if BoundsSearch() in getattr(hint, "__metadata__", ())}]
+
+
+def _widens(types: Sequence[FiniteType], larger: Model[Any]) -> bool:
+    """True if a model with a raised constant has other types, and none of them has lost values."""
+    try:
+        new = written_types(larger)
+    except CallError:  # the constant is outside its type
+        return False
+    except SpecError as error:
+        if error.problem.code != "bound/empty":  # a lower bound has passed the upper one
+            raise
+        return False
+    return new != types and not _narrows(types, new)
 
 
 def _narrows(old: Sequence[FiniteType], new: Sequence[FiniteType]) -> bool:

@@ -31,6 +31,7 @@ from specs.consensus.raft import Raft
 from specs.consensus.zab_refinements import SequentialSnapshotsRefinement
 from specs.counters.cas_counter import CasCounter
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
+from specs.reference.timestamp_store import ReferenceTimestampStore
 from tests.engine.simulation import epochs, unusual_clusters
 
 FILE = epochs.__file__
@@ -148,6 +149,11 @@ def test_the_range_of_a_size_limits_the_simulated_clusters():
 
 def test_a_guard_that_a_type_names_is_a_bound():
     assert dict(simulate(epochs.GuardedSevenEpochs)[1].constants)["max_epoch"] == 7
+
+
+def test_a_lower_bound_that_equals_the_upper_one_is_no_error():
+    model = ReferenceTimestampStore(smallest_int=1, largest_int=1)
+    assert bounds_among(model, ["smallest_int", "largest_int"]) == {"largest_int": 1}
 
 
 def test_a_constant_that_a_node_stores_is_no_bound():
