@@ -55,6 +55,14 @@ def list_settings(
     return [*settings, *others, *(_scale(model, settings, uses, free) if size in free else ())]
 
 
+def add_second_string(settings: list[Setting], model: Model[Any], free: Collection[str]) -> list[Setting]:
+    """Add a setting with two strings if the model has one. Many anomalies need two keys and a long trace."""
+    strings, first = SAMPLE_CONSTANTS[str], settings[0]
+    if strings not in free or (constants_of(model) | dict(first.constants))[strings] != 1:
+        return settings
+    return [first, evolve(first, constants=(*first.constants, (strings, 2))), *settings[1:]]
+
+
 def _list_ranges(model: Model[Any], free: Collection[str]) -> Iterator[Larger]:
     """Yield ranges for the numbers in requests: a wide one with a negative number, and one around each distant mention."""
     cls, own, largest = type(model), constants_of(model), SAMPLE_CONSTANTS[int]
