@@ -61,8 +61,11 @@ def begin_epochs(nodes: frozenset[Node], epochs: frozenset[int]) -> Epochs:
 
 
 def record_step(s: Epochs, me: Node, server: S, max_epoch: int, requests: int) -> Epochs:
-    """Add the new state of a server to the history variable, unless it exceeds the bounds and will be pruned."""
-    if server.accepted_epoch > max_epoch or len(server.history) > requests:
+    """Add the new state of a server to the history variable, unless the abstract model has no room for it.
+
+    A history may be longer than `requests`. The search prunes that step, but still checks the refinement on it.
+    """
+    if server.accepted_epoch > max_epoch or any(x.counter > requests for x in server.history):
         return s
     now = (me, server.current_epoch)
     if server.leader is not None and server.accepted_epoch != s.accepted_epoch[me]:
