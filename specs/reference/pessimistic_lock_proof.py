@@ -44,7 +44,7 @@ class ReferencePessimisticLockProof(ReferencePessimisticLock):
         return all(
             (c.token is None and not c.has_written and c.ticks_left("expire") is None)
             if c.pending is None
-            else (c.ticks_left("expire") is not None and (c.ticks_left("expire") or 0) <= self.lease)
+            else (c.ticks_left("expire") is not None and (c.ticks_left("expire") or 0) <= self.lease)  # type: ignore[attr-defined]  # from Client
             for c in w.nodes.values()
             if isinstance(c, Client)
         )
