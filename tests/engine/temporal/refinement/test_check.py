@@ -157,7 +157,8 @@ def test_an_initial_state_without_counterpart_does_not_end_the_search() -> None:
     result = check(TableBeginsLate(), engine="python")
     assert result["as_party"].verdict.evidence is Evidence.VIOLATED
     assert result["deadlock_freedom"].holds
-    hurried = check(Voting(), engine="python", timeout_s=0.0)
+    # A search first reads the clock after a tenth of a second, so it must be too large to end before that.
+    hurried = check(Voting(acceptors=4, max_ballot=4), engine="python", timeout_s=0.0)
     assert hurried["as_consensus"].verdict.evidence is Evidence.UNKNOWN
 
 
