@@ -140,9 +140,9 @@ def test_a_proof_matches_the_manifest(entry: dict[str, Any], seed: int) -> None:
 
 def test_every_spec_with_lemmas_has_a_proof() -> None:
     """The manifest has a proof for each original with lemmas, and for each variant that adds its own."""
-    generated = "roles_are_fixed"  # every system with roles has it
+    generated = ("roles_are_fixed", "timers_fire_in_time")  # every system with roles or timed timers has them
     lemmas = {
-        spec.id: {lemma.function for lemma in declare(spec.cls()).lemmas if lemma.name != generated}
+        spec.id: {lemma.function for lemma in declare(spec.cls()).lemmas if lemma.name not in generated}
         for spec in LIBRARY
     }
     proved = {entry["spec"] for entry in (*PROOFS, *MANIFEST["any_size"])}
