@@ -99,14 +99,11 @@ def build_caption(
     """
     try:
         step = build_step(model, action, arguments, before, after)
-        if (
-            isinstance(model, Cluster)
-            and step.node is not None
-            and action in list_environment_methods(type(model))
-        ):
-            return _describe_node_step(model, step)
-        if isinstance(model, Cluster) and action == TICK and action in list_environment_methods(type(model)):
-            return _call_hook(model, step) or "Time advances by one tick."
+        if isinstance(model, Cluster) and action in list_environment_methods(type(model)):
+            if step.node is not None:
+                return _describe_node_step(model, step)
+            if action == TICK:
+                return _call_hook(model, step) or "Time advances by one tick."
         return _call_hook(model, step)
     except Exception as error:
         return f"{action.replace('_', ' ')} (`caption` raised {type(error).__name__}: {error})"

@@ -211,6 +211,11 @@ else:
             return Annotated[int, SizeOf(sort)]
 
 
+def is_sampled(model: Any, kind: type[Any]) -> bool:
+    """True if requests have a field of this type that has no bounds, so that clients send only some of its values."""
+    return any(sampled is kind for _, _, sampled in getattr(model, SAMPLED, ()))
+
+
 def may_send_negatives(model: Any) -> bool:
     """True if requests have an `int` without bounds, and neither the model's class nor the user has set its least value."""
     is_declared = any(

@@ -6,7 +6,7 @@ Every analysis of what code can reach takes these edges from here, so that they 
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from types import BuiltinFunctionType, FunctionType, MethodType
 from typing import Any
@@ -54,7 +54,7 @@ def list_attached(function: FunctionType) -> list[Any]:
     return [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values(), *attributes]
 
 
-def read_enclosed(function: FunctionType) -> dict[str, Any]:
+def read_enclosed(function: Callable[..., Any]) -> dict[str, Any]:
     """Return the names and values of a function's closure variables, without those that are unbound."""
     values = {}
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):

@@ -35,6 +35,7 @@ from attrs import frozen
 from checker.lang import source
 from checker.lang.bounds import Durability, SizeOf
 from checker.lang.errors import Errors, Location, SpecError
+from checker.lang.held_values import read_enclosed
 from checker.lang.introspection import (
     default_of,
     enclosing_scopes,
@@ -116,12 +117,8 @@ def _evaluators(function: Callable[..., Any]) -> Iterator[tuple[str, Callable[[]
     for scope in enclosing_scopes(function)[-1:]:
         names.update(_class_names(scope) if isinstance(scope, type) else {})
     names.update(type_parameters_in_scope(function))
-    free = getattr(getattr(function, "__code__", None), "co_freevars", ())
-    for name, cell in zip(free, getattr(function, "__closure__", None) or (), strict=True):
-        try:
-            names[name] = cell.cell_contents
-        except ValueError:
-            continue
+    if hasattr(function, "__closure__"):
+        names.update(read_enclosed(function))
     for name, hint in own_annotations(function).items():
         what = "the result" if name == "return" else f"parameter `{name}`"
 

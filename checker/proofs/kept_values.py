@@ -14,7 +14,7 @@ from checker.compiler.opaque_strings import find_inspection
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place
 from checker.frontend.lowering.lowered import lowering_of
-from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED, SMALLEST_INT, may_send_negatives
+from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, is_sampled, may_send_negatives
 from checker.lang.cluster import Cluster
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.result import Evidence, Result
@@ -35,7 +35,6 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
     for power in powers:
         text = f"the proof assumes that the power at {format_place(power)} fits in a float, which an exponent over 1,000 may not."
         yield Diagnostic(WarningCode.CLAIM_NOT_PROVED, text, power)
-    kinds = {kind for _, _, kind in getattr(model, SAMPLED, ())}
     reasons = dict.fromkeys(
         list_search_bounds(type(model)),
         "That is marked `SearchBound`. To cover all values, use it only in types.",
@@ -48,7 +47,7 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
         reasons["requests"] = (
             "It did not succeed for any number of requests; `quorate check` looks for a violation with more."
         )
-    if int in kinds:
+    if is_sampled(model, int):
         reasons[SAMPLE_CONSTANTS[int]] = (
             "A running node accepts larger numbers. Give the field bounds with `Between`."
         )
@@ -56,7 +55,7 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
         reasons[SMALLEST_INT] = (
             f"It did not succeed for negative numbers. If clients send none, write `{SMALLEST_INT}: int = 0` in the model."
         )
-    if str in kinds and (at := find_inspection(declaration)) is not None:
+    if is_sampled(model, str) and (at := find_inspection(declaration)) is not None:
         reasons[SAMPLE_CONSTANTS[str]] = (
             f"Other strings may behave differently at {format_place(at)}. List those that clients send with `Literal`."
         )

@@ -12,7 +12,7 @@ from checker.checking.plan.larger_instances import covers, list_sorts
 from checker.frontend.counting import computes_majority, list_thresholds
 from checker.frontend.relaxed import list_provided, relaxed_constants
 from checker.lang.arithmetic import evaluate_condition
-from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED, SMALLEST_INT, may_send_negatives
+from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SMALLEST_INT, is_sampled, may_send_negatives
 from checker.lang.hints import Place, field_hints, type_arguments
 from checker.lang.model import Model, constants_of
 from checker.lang.node_handlers import parts_of
@@ -58,7 +58,8 @@ def list_settings(
 def add_second_string(settings: list[Setting], model: Model[Any], free: Collection[str]) -> list[Setting]:
     """Add a setting with two strings if the model has one. Many anomalies need two keys and a long trace."""
     strings, first = SAMPLE_CONSTANTS[str], settings[0]
-    if strings not in free or (constants_of(model) | dict(first.constants))[strings] != 1:
+    constants = constants_of(model) | dict(first.constants)
+    if not is_sampled(model, str) or strings not in free or constants[strings] != 1:
         return settings
     return [first, evolve(first, constants=(*first.constants, (strings, 2))), *settings[1:]]
 
@@ -66,7 +67,7 @@ def add_second_string(settings: list[Setting], model: Model[Any], free: Collecti
 def _list_ranges(model: Model[Any], free: Collection[str]) -> Iterator[Larger]:
     """Yield ranges for the numbers in requests: a wide one with a negative number, and one around each distant mention."""
     cls, own, largest = type(model), constants_of(model), SAMPLE_CONSTANTS[int]
-    if not any(kind is int for _, _, kind in getattr(cls, SAMPLED, ())):
+    if not is_sampled(model, int):
         return
     compared = [
         own[name] for part in parts_of(cls) for name in field_hints(part.code) if type(own.get(name)) is int

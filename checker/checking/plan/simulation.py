@@ -51,7 +51,7 @@ from checker.engine.simulation.in_place import can_run_in_place
 from checker.engine.simulation.runs import Runs, Stalled
 from checker.frontend.declared import Property
 from checker.frontend.reader import declare_written, has_processes
-from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED
+from checker.lang.bounds import SAMPLE_CONSTANTS
 from checker.lang.cluster import Cluster
 from checker.lang.consistency import list_consistency_models
 from checker.lang.errors import CallError, SpecError, counted
@@ -120,9 +120,7 @@ class Simulation:
         }
         self._bounds = Bounds(model, uses)
         settings = list_settings(model, list_declared(model, free), uses, self._free)
-        if any(kind is str for _, _, kind in getattr(model, SAMPLED, ())):
-            settings = add_second_string(settings, model, self._free)
-        self._settings = settings if can_simulate(model) else []
+        self._settings = add_second_string(settings, model, self._free) if can_simulate(model) else []
         self._subjects: list[_Subject] = []
         self._has_any_crashes, self._in_place = "crashes" in self._free, False
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause

@@ -17,6 +17,7 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.lang import source
+from checker.lang.held_values import read_enclosed
 from checker.lang.introspection import is_record_class, signature
 from checker.lang.values import order
 from checker.lang.wrappers import as_written, call_as_written
@@ -111,11 +112,9 @@ class Walker:
     """Interprets a single function call."""
 
     def __init__(self, function: Callable[..., Any], local: dict[str, Any], depth: int) -> None:
-        self.globals: dict[str, Any] = dict(getattr(function, "__globals__", {}))
-        closure = getattr(function, "__closure__", None) or ()
-        names = function.__code__.co_freevars
-        self.globals.update({name: cell.cell_contents for name, cell in zip(names, closure, strict=True)})
-        if "__class__" in names:
+        enclosed = read_enclosed(function)
+        self.globals: dict[str, Any] = function.__globals__ | enclosed
+        if "__class__" in enclosed:
             self.globals["super"] = lambda: builtins.super(
                 self.globals["__class__"], next(iter(local.values()))
             )
