@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import CodeType
 from typing import Any
 
@@ -55,7 +55,8 @@ def warn_of_service_limits(declaration: Declaration, *, is_complete: bool) -> It
     codes = _list_codes(declaration)
     called = declaration.tabulation.list_called() if declaration.tabulation else set()
     called |= {code.co_qualname for code in codes}
-    if not called.isdisjoint({"ObjectStore.put", "ObjectStore.delete"}) and (at := _find_condition(codes)):
+    writes_objects = not called.isdisjoint({"ObjectStore.put", "ObjectStore.delete"})
+    if writes_objects and (at := _find_extra_argument(codes, {"put": 2, "delete": 1})):  # a conditional write
         for path, bucket in _list_initial(declaration, BUCKET):
             text = (
                 f"no conditional write to `{path}` gets a 409. S3 raises ConditionalRequestConflict if another request "
@@ -105,6 +106,21 @@ def warn_of_terminated_keys(
                 yield Diagnostic(WarningCode.SUSPICIOUS_CODE, text, at)
 
 
+def warn_of_exact_clocks(path: str, at: Location | None = None) -> Diagnostic:
+    """Return the warning for a `Clock` that allows drift, in a spec in which nothing makes it drift."""
+    text = (
+        f"the nodes read their own time from `{path}`, but no clock ever drifts. Add an action that calls "
+        f"s.{path}.drift(node, forward), or assume exact clocks with Clock(max_drift=0)."
+    )
+    return Diagnostic(WarningCode.MODEL_LIMIT, text, at)
+
+
+def find_node_reading(codes: Iterable[CodeType]) -> Location | None:
+    """Return the first call in a spec that may pass a node to `time` or `sleep` of a `Clock`."""
+    callers = (code for code in codes if code.co_qualname.partition(".")[0] != "Clock")
+    return _find_extra_argument(callers, {"time": 0, "sleep": 1})
+
+
 def _list_initial(declaration: Declaration, service: str) -> list[tuple[str, Any]]:
     state = next(iter(ReferenceSystem(declaration).initial()), None)
     return [] if state is None else list(find_services(declaration.thaw(state), service))
@@ -118,17 +134,19 @@ def _list_codes(declaration: Declaration) -> list[CodeType]:
     return [function.__code__ for function in (lowering.inlined if lowering else ())]
 
 
-def _find_condition(codes: list[CodeType]) -> Location | None:
-    """Return the first call that may be a conditional write. Its receiver is unknown, so this errs towards a warning."""
+def _find_extra_argument(codes: Iterable[CodeType], arities: Mapping[str, int]) -> Location | None:
+    """Return the first call that may pass one of these methods more arguments than its arity.
+
+    The receiver is unknown, so this errs towards a warning.
+    """
     lines = [
         (code.co_filename, node.lineno)
         for code in codes
-        if {"put", "delete"}.intersection(code.co_names) and (tree := source.code_node(code))
-        for node in ast.walk(tree)
-        if isinstance(node, ast.Call)
-        and (plain_arity := {"put": 2, "delete": 1}.get(getattr(node.func, "attr", "")))
+        if not arities.keys().isdisjoint(code.co_names) and (tree := source.code_node(code))
+        for node in source.nodes_in(tree, ast.Call)
+        if (name := getattr(node.func, "attr", "")) in arities
         and (
-            len(node.args) + len(node.keywords) > plain_arity
+            len(node.args) + len(node.keywords) > arities[name]
             or any(each.arg is None for each in node.keywords)
         )
     ]

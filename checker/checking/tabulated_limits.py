@@ -10,7 +10,7 @@ from functools import partial
 from types import CodeType
 from typing import Any
 
-from checker.checking.service_limits import warn_of_terminated_keys
+from checker.checking.service_limits import find_node_reading, warn_of_exact_clocks, warn_of_terminated_keys
 from checker.engine.asyncio.context import is_in_package
 from checker.engine.asyncio.declaration import Tabulation
 from checker.engine.asyncio.shared_state import Value
@@ -106,6 +106,7 @@ def list_warnings(tabulation: Tabulation, exploration: Exploration) -> Iterator[
     if exploration.complete:
         yield from _check_labels(tables)
         yield from warn_of_terminated_keys(tabulation.list_codes(), partial(_is_never_locked, tables))
+        yield from _check_drift(tabulation)
     yield from _check_identity_tests(tables)
     if exploration.complete:
         for number, budget in enumerate(tables.budgets):
@@ -207,9 +208,40 @@ def _is_never_locked(tables: Tables, path: str, key: Any) -> bool:
     return bool(locks) and not any(key in locked for locked in locks)
 
 
+def _check_drift(tabulation: Tabulation) -> Iterator[Diagnostic]:
+    """If the code reads the time of a node, warn that no clock drifts, or else name those that do."""
+    tables, at = tabulation.tables, find_node_reading(tabulation.list_codes())
+    if at is None:
+        return
+    drifting: dict[str, set[str]] = defaultdict(set)
+    for path, clock in _list_clocks(tables):
+        if clock.max_drift:
+            drifting[path].update(map(repr, clock.offsets))
+    for path, nodes in drifting.items():
+        if not nodes:
+            yield warn_of_exact_clocks(path, at)
+            continue
+        # The engine sees that a step reads the clock, but not for which node.
+        text = (
+            f"`{path}` drifts only for {', '.join(sorted(nodes))}. Any other argument of `time` or `sleep`, as at "
+            f"{format_place(at)}, gets the true time."
+        )
+        yield Diagnostic(NoteCode.SERVICE_LIMIT, text, at)
+
+
+def _list_clocks(tables: Tables) -> Iterator[tuple[str, Any]]:
+    """Yield the path and each value of each `Clock`."""
+    layout = tables.context.layout
+    for index, values in enumerate(layout.values[: layout.clock]):
+        first = next(iter(values.values()), None)
+        if first and layout.names[index] not in layout.live and _list_services(tables, index, first, CLOCK):
+            for value in values.values():
+                yield from _list_services(tables, index, value, CLOCK).items()
+
+
 def _check_services(tables: Tables) -> Iterator[Diagnostic]:
     """Warn of keys that never expire, and of clocks that have stopped."""
-    layout, expiring, stopped = tables.context.layout, dict[str, None](), dict[str, None]()
+    layout, expiring = tables.context.layout, dict[str, None]()
 
     def read_ttls(index: int, value: Value) -> dict[str, Any]:
         services = _list_services(tables, index, value, f".{Service.__name__}")
@@ -222,10 +254,6 @@ def _check_services(tables: Tables) -> Iterator[Diagnostic]:
         if read_ttls(index, first):
             for value in values.values():
                 expiring |= {path: None for path, ttls in read_ttls(index, value).items() if ttls}
-        if _list_services(tables, index, first, CLOCK):
-            for value in values.values():
-                clocks = _list_services(tables, index, value, CLOCK)
-                stopped |= {path: None for path, each in clocks.items() if each.now >= each.horizon}
     for index, before, after in tables.action_writes:
         if expiring and index < layout.clock:
             left = read_ttls(index, after)
@@ -239,7 +267,7 @@ def _check_services(tables: Tables) -> Iterator[Diagnostic]:
             tables.context.internals.setdefault(text, Diagnostic(NoteCode.PACKAGE_LIMIT, text))
         else:
             yield Diagnostic(WarningCode.NO_EXPIRY, text)
-    for path in stopped:
+    for path in dict.fromkeys(path for path, clock in _list_clocks(tables) if clock.now >= clock.horizon):
         text = (
             f"`{path}` stops at its horizon. A deadline beyond it never passes; check with a later one too."
         )

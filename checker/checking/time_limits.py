@@ -27,6 +27,7 @@ from attrs import evolve
 
 from checker.checking.deadline_probe import DeadlineProbe, Steps
 from checker.checking.engines import explore
+from checker.checking.service_limits import warn_of_exact_clocks
 from checker.checking.task import Explored, Task
 from checker.engine.reference.clocks import CLOCK, STORE, Clocks, find_services, is_never_key, service_types
 from checker.engine.reference.hangs import Activity, HangDetector
@@ -169,12 +170,7 @@ def _check_deadlines(
     probe = DeadlineProbe(clocks.system, spans)
     differing = next(filter(None, (compare(state, 0, seen, probe) for state in sample)), None)
     if probe.drifting and not _has_keys(clocks.system.declaration, CLOCK, "offsets"):
-        path = min(probe.drifting)
-        text = (
-            f"the nodes read their own time from `{path}`, but no clock ever drifts. Add an action that calls "
-            f"s.{path}.drift(node, forward), or assume exact clocks with Clock(max_drift=0)."
-        )
-        yield Diagnostic(WarningCode.MODEL_LIMIT, text)
+        yield warn_of_exact_clocks(min(probe.drifting))
     elif is_complete:
         yield from _check_nodes(clocks.system.declaration, probe.drifting)
     culprit = differing or probe.culprit

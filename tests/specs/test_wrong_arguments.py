@@ -102,6 +102,29 @@ def test_reading_the_time_of_a_node_that_never_drifts_gets_a_warning(drifting, r
 
 @pytest.mark.parametrize("engine", ["python", "asyncio"])
 @pytest.mark.parametrize(
+    ("statement", "is_wrong"),
+    [
+        ("s.n = s.x.time(me)", True),
+        ("await s.x.sleep(0, node=me)", True),
+        ("s.n = s.x.time()", False),
+        ("await s.x.sleep(0)", False),
+    ],
+)
+def test_reading_the_time_of_a_node_gets_a_warning_if_no_clock_drifts(statement, is_wrong, engine, tmp_path):
+    result = check(build_spec(tmp_path, "Clock", statement), engine=engine)
+    assert any("no clock ever drifts" in warning for warning in result.warnings) == is_wrong
+
+
+def test_the_asyncio_engine_names_the_clocks_that_drift(tmp_path):
+    members = "@action\ndef drift(self, s):\n    s.x.drift('a', True)"
+    result = check(build_spec(tmp_path, "Clock", "s.n = s.x.time('b')", members=members), engine="asyncio")
+    (note,) = (each for each in result.notes if "`x` drifts only for 'a'." in each)
+    assert "s.x.time('b')" in read_line(note.at)
+    assert not any("drifts" in warning for warning in result.warnings)
+
+
+@pytest.mark.parametrize("engine", ["python", "asyncio"])
+@pytest.mark.parametrize(
     ("key", "wrong"), [("'job'", "'jobs'"), ("('job', 1)", "'job'")], ids=["typo", "tuple"]
 )
 def test_terminating_a_row_that_is_never_locked_gets_a_warning(key, wrong, engine, tmp_path):
