@@ -196,12 +196,12 @@ class Statement:
             if len(tables) != 1:
                 return False
             # The WHERE of an outer query applies only after an inner one has chosen and locked its rows.
-            return not _is_unique(tables[0], _list_fixed(tables[0].parent_select or tree), keys)
+            return not _is_unique(tables[0], _list_fixed(tables[0].parent_select or tree, tables[0]), keys)
         if tree is None or self._takes_advisory_lock or not self.words.isdisjoint(opaque):
             return True
         tables = list(tree.find_all(exp.Table))
         return len(tables) != 1 or not (
-            self.verb == "insert" or _is_unique(tables[0], _list_fixed(tree), keys)
+            self.verb == "insert" or _is_unique(tables[0], _list_fixed(tree, tables[0]), keys)
         )
 
     def precede_with(self, condition: str) -> str:
@@ -258,8 +258,10 @@ class Statement:
             if not isinstance(query, exp.Select):
                 return True
             names = {each.name.lower() for each in terms if isinstance(each, exp.Column)}
-            tables, fixed = [*query.find_all(exp.Table)], _list_fixed(query)
-            is_total = len(tables) == 1 and _is_unique(tables[0], fixed | names.difference(random), keys)
+            tables, ordered = [*query.find_all(exp.Table)], names.difference(random)
+            is_total = len(tables) == 1 and _is_unique(
+                tables[0], _list_fixed(query, tables[0]) | ordered, keys
+            )
             is_all = all(each.unalias() in terms for each in query.selects) and names.isdisjoint(random)
             if not is_total and not is_all:
                 return True
@@ -356,8 +358,8 @@ class Statement:
         return None if isinstance(tree, exp.Command) else tree
 
 
-def _list_fixed(query: Any) -> set[str]:
-    """Return the columns for which the WHERE of a query allows one value."""
+def _list_fixed(query: Any, table: Any) -> set[str]:
+    """Return the columns of a table for which the WHERE of a query allows one value."""
     where, fixed = query.args.get("where"), set()
     pending = [where.this] if where else []
     for test in (each.unnest() for each in pending):  # the list grows
@@ -366,8 +368,8 @@ def _list_fixed(query: Any) -> set[str]:
         elif isinstance(test, exp.EQ) or (isinstance(test, exp.In) and len(test.expressions) == 1):
             columns = [*test.find_all(exp.Column)]
             if len(columns) == 1 and columns[0].parent is test and not test.find(exp.Any):
-                fixed.add(columns[0].name.lower())
-    return fixed
+                fixed.add(columns[0])
+    return {each.name.lower() for each in fixed if each.table.lower() in ("", table.alias_or_name.lower())}
 
 
 def _sets_from_many(update: Any) -> bool:

@@ -433,3 +433,9 @@ def test_only_the_query_that_locks_can_select_its_row_by_key():
     outer = Statement("SELECT k FROM (SELECT k FROM cell LIMIT 1 FOR UPDATE) c WHERE k = 'x'")
     assert outer.needs_pause(keys, ())
     assert not Statement("SELECT k FROM cell WHERE k = 'x' FOR UPDATE").needs_pause(keys, ())
+
+
+@pytest.mark.parametrize(("column", "pauses"), [("w.k", True), ("c.k", False), ("C.K", False)])
+def test_a_column_of_another_source_is_no_key(column, pauses):
+    query = f"SELECT c.k FROM cell c, (VALUES ('x')) w(k) WHERE {column} = 'x' LIMIT 1 FOR UPDATE OF c"
+    assert Statement(query).needs_pause({"cell": [frozenset({"k"})]}, ()) == pauses
