@@ -16,6 +16,7 @@ from typing import Any
 
 from checker.lang import source
 from checker.lang.held_values import list_all_held, read_enclosed
+from checker.lang.hints import field_hints
 from checker.lang.owners import is_spec_module
 
 _FIELD_DESCRIPTORS = (
@@ -34,6 +35,9 @@ def build_scopes(
     """Return the scope of each function. `classes` are all that they use, and `nodes` the node classes among them."""
     attributes = (node for tree in trees.values() for node in source.nodes_in(tree, ast.Attribute))
     assigned = {node.attr for node in attributes if isinstance(node.ctx, ast.Store)}
+    assigned &= {
+        name for cls in nodes for name in field_hints(cls)
+    }  # other classes may reuse a constant's name
     scopes = {function: Scope(function, tree, nodes, classes, assigned) for function, tree in trees.items()}
     for scope in scopes.values():
         for call in source.nodes_in(scope.tree, ast.Call):
@@ -97,6 +101,8 @@ class Scope:
         expressions: list[tuple[ast.AST, Scope]] = [(node, self)]
         for expression, scope in expressions:  # the list grows
             values = [expression.value] if isinstance(expression, ast.Constant) else scope.resolve(expression)
+            if expression is node:  # a test of a table sees only its keys
+                values = [member for value in values for member in list_members(value)]
             strings.update(_list_held_strings(values))
             expressions += [each for each in scope._list_inputs(expression) if each not in expressions]
         return strings
@@ -132,8 +138,16 @@ def list_named_values(function: FunctionType) -> list[Any]:
 
 def list_members(value: Any) -> list[Any]:
     """Return what iterating over a built-in collection gives, or else the value itself."""
-    is_collection = isinstance(value, tuple | list | set | frozenset | dict | MappingProxyType)
-    return list(value) if is_collection else [value]
+    if isinstance(value, dict):
+        return list(dict.keys(value))  # the result of `each` refuses to be iterated over
+    return list(value) if isinstance(value, tuple | list | set | frozenset | MappingProxyType) else [value]
+
+
+def list_contents(value: Any) -> list[Any]:
+    """Return the members of a built-in collection, with the values of a mapping, or else the value itself."""
+    if isinstance(value, MappingProxyType):
+        return [*value, *value.values()]
+    return [*list_members(value), *(dict.values(value) if isinstance(value, dict) else ())]
 
 
 def _list_held_strings(roots: Iterable[Any]) -> Iterator[str]:
@@ -148,9 +162,7 @@ def _list_held_strings(roots: Iterable[Any]) -> Iterator[str]:
         elif isinstance(value, EnumType):
             pending += value.__members__.values()
         else:
-            pending += list_members(value)
-            if isinstance(value, dict | MappingProxyType):
-                pending += value.values()
+            pending += list_contents(value)
 
 
 def _list_bindings(tree: ast.AST) -> Iterator[tuple[str, ast.AST]]:

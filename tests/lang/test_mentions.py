@@ -1,12 +1,17 @@
 """Clients send the strings that a handler compares with, wherever in the spec they are defined."""
 
+import linecache
+import re
 from dataclasses import dataclass
+from typing import Literal
 
 import pytest
-from quorate import BaseNode, on_request
+from quorate import BaseNode, System, frozen, on_request, on_timer
 
 from checker.api import check_model
 from checker.lang.mentions import list_mentions
+from checker.lang.node_handlers import parts_of
+from checker.lang.reachable_strings import find_reachable_strings
 from checker.library.discovery import find
 
 RULES = """
@@ -63,6 +68,22 @@ def is_drop(op):
 def is_reset(op):
     return op == "hidden"
 
+class Counter:
+    def __init__(self):
+        self.keyword = 1
+
+class Rule:
+    def __init__(self, word):
+        self.word = word
+
+    def rejects(self, op):
+        return op == self.word
+
+RULE, TEXTS, CHECKS = Rule("ruled"), {0: "created", 1: "replaced"}, [is_drop]
+
+def is_any(op, *words):
+    return op in words
+
 class Policy:
     ADMIN = "policy"
 
@@ -73,7 +94,7 @@ class Policy:
 
 SPEC = """
 from dataclasses import dataclass
-from typing import ClassVar
+from typing import ClassVar, Literal
 
 from quorate import BaseNode, System, SystemState, always, frozen, on_request
 
@@ -93,6 +114,8 @@ class Server(BaseNode):
     ADMIN: ClassVar[str] = "node"
     keyword: ClassVar[str] = "keyword"
     unchanged: str = "unchanged"
+    role: Literal["follower", "leader"] = "follower"
+    stored: list[str] = ["stored"]
     is_damaged: bool = False
 
     @on_request
@@ -135,21 +158,80 @@ TESTS = {
     "local_variable": "rules.is_in_local(request.op)",
     "result": "request.op == rules.get_password()",
     "closure": "rules.is_purge(request.op)",
+    "name_that_another_class_assigns": "bool(rules.Counter()) and request.op == self.keyword",
 }
+
+MISSED = {
+    "values_of_enum": ("request.op in [verb.value for verb in rules.Verb]", "drop"),
+    "call_of_enum": ("bool(rules.Verb(request.op))", "drop"),
+    "field_of_helper": ("rules.RULE.rejects(request.op)", "ruled"),
+    "starred_parameter": ("rules.is_any(request.op, 'starred')", "starred"),
+    "pop": ("{'popped': True}.pop(request.op, False)", "popped"),
+    "intersection": ("bool({request.op} & {'common'})", "common"),
+    "list_of_functions": ("any(check(request.op) for check in rules.CHECKS)", "drop"),
+    "role": ("request.op == self.role", "leader"),
+    "default_of_field": ("any(request.op == word for word in self.stored)", "stored"),
+}
+
+
+def write_spec(folder, case, test):
+    (folder / f"rules_{case}.py").write_text(RULES)
+    spec = folder / f"store_{case}.py"
+    spec.write_text(SPEC.format(module=f"rules_{case}", test=test))
+    return find(str(spec))
 
 
 @pytest.mark.parametrize("case", TESTS)
 def test_a_compared_string_is_sent(case, tmp_path):
-    (tmp_path / f"rules_{case}.py").write_text(RULES)
-    spec = tmp_path / f"store_{case}.py"
-    spec.write_text(SPEC.format(module=f"rules_{case}", test=TESTS[case]))
-    result = check_model(find(str(spec))(), deadlock=False, engine="python")
+    result = check_model(write_spec(tmp_path, case, TESTS[case])(), deadlock=False, engine="python")
     assert [prop.name for prop in result.violated] == ["is_intact"]
+
+
+@pytest.mark.parametrize("case", MISSED)
+def test_a_string_is_found_whatever_the_handler_does_with_it(case, tmp_path):
+    test, word = MISSED[case]
+    (part,) = parts_of(write_spec(tmp_path, case, test))
+    assert word in find_reachable_strings([part.code])
+
+
+def test_choosing_the_number_of_strings_does_not_silence_the_warning():
+    @frozen
+    class Store(System[Popping]):
+        nodes: int = 1
+        strings: int = 2
+
+    result = check_model(Store(), deadlock=False, engine="python")
+    (warning,) = (each for each in result.warnings if "never send" in each)
+    line = re.match(
+        r"the handlers use 'drop' \(.*test_mentions.py:(\d+)\), which clients never send", warning
+    )
+    assert ".pop(" in linecache.getline(__file__, int(line[1]))
+
+
+def test_the_values_of_a_table_are_not_sent_for_a_lookup(tmp_path):
+    (part,) = parts_of(write_spec(tmp_path, "lookup", "bool(rules.TEXTS[len(request.op) % 2])"))
+    assert not {"created", "replaced"} & list_mentions([part.code])
 
 
 @dataclass(frozen=True)
 class Command:
     op: str
+
+
+class Popping(BaseNode):
+    role: Literal["follower", "leader"] = "follower"
+    is_damaged: bool = False
+
+    @on_request
+    def serve(self, request: Command) -> None:
+        """Roles, timers and this docstring are not reported."""
+        if self.role in ("follower",):
+            self.role, self.is_damaged = "leader", {"drop": True}.pop(request.op, False)
+        self.set_timer("retire")
+
+    @on_timer
+    def retire(self) -> None:
+        self.role = "follower"
 
 
 class Replica(BaseNode):

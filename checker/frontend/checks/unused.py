@@ -20,11 +20,12 @@ import attrs
 from checker.frontend.bytecode import names_in
 from checker.frontend.checks.node_protocols import format_annotation
 from checker.frontend.classes import domains_of, methods_in, modules_of, unwrap, user_classes
+from checker.frontend.display.process_view import format_place
 from checker.frontend.marks import Marked, role_of
 from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
-from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED
+from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
 from checker.lang.former_names import aliases_in, former_names, may_clash
@@ -32,9 +33,10 @@ from checker.lang.goals import Goal
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
-from checker.lang.node_handlers import is_generated_cluster
+from checker.lang.node_handlers import is_generated_cluster, parts_of
 from checker.lang.owners import Owner, is_quorate_module, is_user_class, owner_of
 from checker.lang.protocol import HANDLERS, C, M, NodeProtocol, T
+from checker.lang.reachable_strings import find_reachable_strings
 from checker.lang.temporal import Formula
 
 MIN_SIMILARITY = 0.75
@@ -274,6 +276,7 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
     """Report the events of a node protocol that have no handler, or of which only some are tried."""
     if not issubclass(cls, NodeProtocol):
         return
+    text_fields = []
     for record, name, kind in getattr(cls, SAMPLED, ()):
         constant = SAMPLE_CONSTANTS[kind]
         if not any(constant in vars(owner) and not is_generated_cluster(owner) for owner in cls.__mro__):
@@ -283,6 +286,10 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
                 f"to choose, write {constant}: int = 2 in the model"
             )
             yield note("model/sampled-request", text, source.at_field(record, name))
+        elif kind is str:
+            text_fields.append(f"{record.__name__}.{name}")
+    if text_fields:
+        yield from _check_unsent_strings(cls, text_fields[0])
     arguments = type_arguments(cls, NodeProtocol)
     events = ((M, "messages", "receive"), (T, "timers", "timeout"), (C, "commands", "request"))
     for parameter, what, handler in events:
@@ -299,6 +306,20 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
                 "ignored: write one, even if it only returns the node unchanged",
                 source.at_class(cls),
             )
+
+
+def _check_unsent_strings(cls: type[Any], field: str) -> Iterator[Problem]:
+    """Report the constant strings of the handlers that clients never send, although a request could hold them."""
+    reachable = find_reachable_strings([part.code for part in parts_of(cls)])
+    if unsent := [text for text in reachable if text not in getattr(cls, MENTIONED)]:
+        shown = ", ".join(map(repr, unsent[:3])) + (f" and {len(unsent) - 3} more" if unsent[3:] else "")
+        at = reachable[unsent[0]]
+        where = f" ({format_place(at)})" if at else ""
+        text = (
+            f"the handlers use {shown}{where}, which clients never send as `{field}`, so a comparison with that "
+            "would not be checked. List what clients send with `Literal`."
+        )
+        yield note("model/sampled-request", text, at)
 
 
 def _find_handler_lookalike(cls: type[Any], handler: str) -> str:
