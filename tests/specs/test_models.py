@@ -11,8 +11,10 @@ from checker.api import check_model as check
 from checker.engine.declare import declare
 from checker.engine.search.options import Engine
 from checker.library.discovery import Entry, library
+from checker.result.diagnostics import NoteCode
 from checker.result.result import Result
 from checker.result.trace import Trace
+from specs.consensus.raft.deployed_refinement import RaftDeployedRefinement
 from tests.manifest import AUXILIARY
 
 MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
@@ -162,3 +164,12 @@ def test_every_original_has_at_least_two_broken_variants() -> None:
         if spec.variant_of is None and spec.id not in {"consensus", *AUXILIARY}:
             broken = [other for other in entries() if other.broken and other.variant_of is spec.cls]
             assert len(broken) >= 2, spec.id
+
+
+def test_the_mapping_of_deployed_raft_stays_in_generated_code_beyond_the_last_term() -> None:
+    """If it raised there, CPython would repeat each such step, and the entries above would take an hour."""
+    result = check(
+        RaftDeployedRefinement(), engine="native", properties=["as_abstract_raft"], max_states=5000
+    )
+    assert any("current_term" in reached.bound for reached in result.bounds_reached)
+    assert NoteCode.PYTHON_FALLBACK not in [note.code for note in result.notes]

@@ -86,6 +86,11 @@ class RaftDeployedRefinement(
             records = (*records, Record(entry.term, command, voters))
         return records
 
+    def find_vote(self, w: W, n: Node, t: int) -> Node | None:
+        """The server's vote in a term."""
+        vote: Node | None = w.nodes[n].voted_for if t == w.nodes[n].current_term else w.history.votes[n][t]
+        return vote
+
     def find_log(self, w: W, n: Node, t: int) -> Records:
         """The server's log at the end of a term. Before term 1 it had the first entry."""
         if 0 < t < w.nodes[n].current_term:
@@ -99,9 +104,7 @@ class RaftDeployedRefinement(
         """Take each server's current term from its state, and earlier terms from the history variable."""
         return Terms(
             current_term=w.nodes.map(lambda server: server.current_term),
-            votes=Map(
-                {n: w.history.votes[n].set(w.nodes[n].current_term, w.nodes[n].voted_for) for n in w.nodes}
-            ),
+            votes=Map({n: Map({t: self.find_vote(w, n, t) for t in self.every(Term)}) for n in w.nodes}),
             logs=Map({n: Map({t: self.find_log(w, n, t) for t in self.every(TermOrZero)}) for n in w.nodes}),
             commit_index=w.nodes.map(lambda server: server.commit_index),
         )
