@@ -259,9 +259,8 @@ class Statement:
                 return True
             names = {each.name.lower() for each in terms if isinstance(each, exp.Column)}
             tables, ordered = [*query.find_all(exp.Table)], names.difference(random)
-            is_total = len(tables) == 1 and _is_unique(
-                tables[0], _list_fixed(query, tables[0]) | ordered, keys
-            )
+            is_plain = len(tables) == 1 and not query.args.get("joins")  # a join may repeat a key
+            is_total = is_plain and _is_unique(tables[0], _list_fixed(query, tables[0]) | ordered, keys)
             is_all = all(each.unalias() in terms for each in query.selects) and names.isdisjoint(random)
             if not is_total and not is_all:
                 return True
@@ -369,7 +368,15 @@ def _list_fixed(query: Any, table: Any) -> set[str]:
             columns = [*test.find_all(exp.Column)]
             if len(columns) == 1 and columns[0].parent is test and not test.find(exp.Any):
                 fixed.add(columns[0])
-    return {each.name.lower() for each in fixed if each.table.lower() in ("", table.alias_or_name.lower())}
+    own = _fold((table.args.get("alias") or table).this)
+    return {each.name.lower() for each in fixed if _fold(each.args.get("table")) in ("", own)}
+
+
+def _fold(identifier: Any) -> str:
+    """Return a name as PostgreSQL reads it: in lower case, unless it is quoted."""
+    if identifier is None:
+        return ""
+    return str(identifier.name if identifier.args.get("quoted") else identifier.name.lower())
 
 
 def _sets_from_many(update: Any) -> bool:
@@ -380,6 +387,8 @@ def _sets_from_many(update: Any) -> bool:
 
 
 def _is_unique(table: Any, columns: set[str], keys: Keys) -> bool:
+    if table.alias_column_names:  # `FROM cell c(a, k)` may give another column the name of a key
+        return False
     return any(key <= columns for key in keys.get(table.name.lower(), ()))
 
 

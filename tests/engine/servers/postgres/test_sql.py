@@ -439,3 +439,17 @@ def test_only_the_query_that_locks_can_select_its_row_by_key():
 def test_a_column_of_another_source_is_no_key(column, pauses):
     query = f"SELECT c.k FROM cell c, (VALUES ('x')) w(k) WHERE {column} = 'x' LIMIT 1 FOR UPDATE OF c"
     assert Statement(query).needs_pause({"cell": [frozenset({"k"})]}, ()) == pauses
+
+
+@pytest.mark.parametrize(
+    "source", ["cell c(a, k) WHERE c.k = 'x'", """cell c, (VALUES ('x')) "C"(k) WHERE "C".k = 'x'"""]
+)
+def test_a_column_that_only_has_the_name_of_a_key_is_no_key(source):
+    query = f"SELECT 1 FROM {source} LIMIT 1 FOR UPDATE OF c"
+    assert Statement(query).needs_pause({"cell": [frozenset({"k"})]}, ())
+
+
+@pytest.mark.parametrize(("join", "has_ties"), [("", False), (", (VALUES ('x')) w(k)", True)])
+def test_an_order_by_key_is_total_only_without_a_join(join, has_ties):
+    query = Statement(f"SELECT v FROM cell{join} ORDER BY k LIMIT 1")
+    assert query.may_have_ties({"cell": [frozenset({"k"})]}, ()) == has_ties
