@@ -7,26 +7,31 @@ those ways, so a check can warn of each string that it may have missed.
 from __future__ import annotations
 
 import ast
+import re
 import sys
-from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections import ChainMap, UserDict, UserList, defaultdict, deque
+from collections.abc import Iterator, Mapping, MappingView, Sequence
 from contextlib import suppress
 from enum import Enum, EnumType
-from inspect import isclass, isfunction, ismodule
-from types import FunctionType, MemberDescriptorType
+from inspect import getattr_static, isclass, isfunction, ismodule
+from types import FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, Literal, get_args, get_origin
 
 from checker.lang import source
 from checker.lang.constant_flow import list_contents, list_named_values
 from checker.lang.errors import Location
-from checker.lang.held_values import list_held
+from checker.lang.held_values import list_all_held, list_held
 from checker.lang.hints import field_hints, strip_annotated
-from checker.lang.introspection import is_record_class
 from checker.lang.node_class import BaseNode, handled_types
 from checker.lang.owners import is_generated, is_spec_module
+from checker.lang.plain import record_fields
 from checker.lang.shared import default_of
+from checker.lang.values import Map
 
 _TIMER_METHODS = ("set_timer", "cancel_timer", "ticks_left")
+
+_READS_NAME = object()
+"""Stands for a use of `.name`, which may read the name of any member of an enumeration."""
 
 Choices = Mapping[str, Sequence[Any]]
 """The values of each field of a node that has a `Literal` type, such as its role."""
@@ -43,6 +48,8 @@ def find_reachable_strings(classes: Sequence[type[BaseNode]]) -> dict[str, Locat
     records = (
         each for cls in classes for kind in ("request", "message") for each in handled_types(cls, kind)
     )
+    attributes = (value for cls in classes for base in cls.__mro__ for value in vars(base).values())
+    methods = set(filter(isfunction, list_all_held(attributes)))
     pending: list[tuple[Any, Location | None]] = [(cls, None) for cls in (*classes, *records)]
     strings: dict[str, Location | None] = {}
     seen: set[int] = set()
@@ -50,24 +57,45 @@ def find_reachable_strings(classes: Sequence[type[BaseNode]]) -> dict[str, Locat
         if id(value) in seen:
             continue
         seen.add(id(value))
-        parts, module = [*list_held(value), *list_contents(value)], _find_module(value)
+        parts, module = [*list_held(value), *_list_data(value)], _find_module(value)
         if isinstance(value, str):
             strings.setdefault(str.__str__(value), at)
         if module not in modules and not is_spec_module(sys.modules.get(module)):
-            attributes = () if isclass(value) or ismodule(value) else _list_fields(value)
-            parts += (
-                *get_args(value),
-                *filter(isfunction, attributes),
-            )  # a library's descriptor holds a method
+            fields = () if isclass(value) or ismodule(value) else _list_fields(value)
+            parts += *get_args(value), *filter(isfunction, fields)  # a library's descriptor holds a method
         elif isfunction(value):
-            pending += _list_literals(value, choices)
+            pending += _list_literals(value, choices, is_method=value in methods)
             parts, at = [*parts, *list_named_values(value)], source.at_function(value) or at
         elif isclass(value):
             parts, at = _list_class_parts(value, choices), source.at_class(value) or at
         else:
             parts += type(value), *_list_fields(value)
         pending += ((part, at) for part in parts)
+    if id(_READS_NAME) in seen:
+        for member, at in pending:
+            if isinstance(member, Enum) and member.name:  # an empty `Flag` has no name
+                strings.setdefault(member.name, at)
     return strings
+
+
+def _list_data(value: Any) -> list[Any]:
+    """Return the data in a container of Python or Quorate. Other objects of libraries, such as loggers, have none."""
+    match value:
+        case Map():
+            return list(value.pairs())
+        case ChainMap():
+            return value.maps
+        case UserDict() | UserList():
+            return [value.data]
+        case MappingView() | deque():
+            return [*value]  # type: ignore[misc]
+        case SimpleNamespace():
+            return list(vars(value).values())
+        case re.Pattern():
+            return [value.pattern]
+        case bytes():
+            return [value.decode(errors="replace")]
+    return list_contents(value)
 
 
 def _find_module(value: Any) -> str:
@@ -76,17 +104,32 @@ def _find_module(value: Any) -> str:
     return (value if isclass(value) else type(value)).__module__
 
 
-def _list_literals(function: FunctionType, choices: Choices) -> Iterator[tuple[Any, Location]]:
-    """Yield the constants in a function that may meet a request."""
+def _list_literals(
+    function: FunctionType, choices: Choices, *, is_method: bool
+) -> Iterator[tuple[Any, Location]]:
+    """Yield the constants in a function that may meet a request. Only in a node's method is `self.role` a role."""
+
+    def resolve(node: ast.AST) -> Any:
+        if isinstance(node, ast.Attribute):
+            return getattr_static(resolve(node.value), node.attr, None)
+        return function.__globals__.get(node.id) if isinstance(node, ast.Name) else None
+
     tree = source.code_node(function.__code__)
     nodes: list[ast.AST] = [tree] if tree else []
     for node in nodes:  # the list grows
+        at = Location(function.__code__.co_filename, getattr(node, "lineno", 0))
         match node:
             case ast.Constant(value):
-                yield value, Location(function.__code__.co_filename, node.lineno)
-            case ast.Attribute(attr=name) if name in choices:
-                yield choices[name], Location(function.__code__.co_filename, node.lineno)
-        nodes += _list_open_children(node, choices)
+                yield value, at
+            case ast.Attribute(owner, name) if (
+                isinstance(enum := resolve(owner), EnumType) and name in enum.__members__
+            ):
+                continue
+            case ast.Attribute(attr=name):
+                yield [*choices.get(name, ()), _READS_NAME if name == "name" else None], at
+        if isinstance(enum := resolve(node), EnumType):  # as in `Verb[request.op]`
+            yield list(enum.__members__), at
+        nodes += _list_open_children(node, choices if is_method else {})
 
 
 def _list_open_children(node: ast.AST, choices: Choices) -> list[ast.AST]:
@@ -133,17 +176,22 @@ def _list_class_parts(cls: type[Any], choices: Choices) -> list[Any]:
     """Return the bases, methods, constants and defaults of a class, without what Python and libraries record in it."""
     if isinstance(cls, EnumType):
         return [*cls.__members__.values(), *(value for name, value in vars(cls).items() if name[0] != "_")]
-    fields = field_hints(cls) if is_record_class(cls) else {}
+    fields = record_fields(cls) or ()  # the annotations of a helper class need not be valid types
     exempt = choices if issubclass(cls, BaseNode) else ()
     defaults = (default_of(cls, name, calls=False) for name in fields if name not in exempt)
     attributes = (
         value
         for name, value in vars(cls).items()
-        if (not is_generated(value) if isfunction(value) else not name.endswith("__"))
+        if (_is_written(value) if isfunction(value) else not name.endswith("__"))
         and name not in ("_fields", "_field_defaults", *fields)
     )
     constants = (value for _, value in vars(cls).get("__quorate_constants__", {}).values())
     return [*cls.__bases__, *defaults, *constants, *attributes]
+
+
+def _is_written(method: FunctionType) -> bool:
+    """False for a method that a class decorator or `NamedTuple` has added."""
+    return not is_generated(method) and _find_module(method) != "collections"
 
 
 def _list_fields(instance: Any) -> list[Any]:

@@ -3,7 +3,8 @@
 import linecache
 import re
 from dataclasses import dataclass
-from typing import Literal
+from enum import Enum
+from typing import Literal, NamedTuple
 
 import pytest
 from quorate import BaseNode, System, frozen, on_request, on_timer
@@ -15,9 +16,14 @@ from checker.lang.reachable_strings import find_reachable_strings
 from checker.library.discovery import find
 
 RULES = """
+import re
+from collections import ChainMap, deque
 from dataclasses import dataclass
 from enum import Enum, StrEnum
+from types import SimpleNamespace
 from typing import NamedTuple
+
+from quorate import Map
 
 ADMIN = "admin"
 
@@ -80,6 +86,20 @@ class Rule:
         return op == self.word
 
 RULE, TEXTS, CHECKS = Rule("ruled"), {0: "created", 1: "replaced"}, [is_drop]
+
+OPTIONS = SimpleNamespace(words={"spaced": True})
+TOTAL, CHAINED, QUEUED = Map({0: ("mapped",)}), ChainMap({"chained": True}), deque(["queued"])
+VIEW, PATTERN, MODE = {"viewed": True}.keys(), re.compile("matched"), Mode.FORCE
+
+class Guard:
+    role = ""
+
+    def is_admin(self):
+        return self.role == "guarded"
+
+@dataclass(frozen=True)
+class Untyped:
+    word: "OnlyForTypeCheckers" = "untyped"
 
 def is_any(op, *words):
     return op in words
@@ -171,6 +191,18 @@ MISSED = {
     "list_of_functions": ("any(check(request.op) for check in rules.CHECKS)", "drop"),
     "role": ("request.op == self.role", "leader"),
     "default_of_field": ("any(request.op == word for word in self.stored)", "stored"),
+    "namespace": ("request.op in rules.OPTIONS.words", "spaced"),
+    "map": ("request.op in rules.TOTAL[0]", "mapped"),
+    "other_mapping": ("request.op in rules.CHAINED", "chained"),
+    "deque": ("request.op in rules.QUEUED", "queued"),
+    "view": ("request.op in rules.VIEW", "viewed"),
+    "pattern": ("bool(rules.PATTERN.match(request.op))", "matched"),
+    "bytes": ("request.op.encode() == b'encoded'", "encoded"),
+    "names_of_enum": ("request.op in rules.Mode.__members__", "FORCE"),
+    "lookup_in_enum": ("bool(rules.Mode[request.op])", "FORCE"),
+    "name_of_member": ("request.op == rules.MODE.name", "FORCE"),
+    "helper_with_a_role": ("rules.Guard().is_admin()", "guarded"),
+    "helper_with_invalid_annotation": ("request.op == rules.Untyped().word", "untyped"),
 }
 
 
@@ -241,6 +273,27 @@ class Replica(BaseNode):
     def serve(self, request: Command) -> None:
         if self.role == "follower" and request.op == "promote":
             self.role = "leader"
+
+
+class Put(NamedTuple):
+    op: str
+
+
+class Phase(Enum):
+    IDLE = 0
+    BUSY = 1
+
+
+class Worker(BaseNode):
+    phase: Phase = Phase.IDLE
+
+    @on_request
+    def serve(self, request: Put) -> None:
+        self.phase = Phase.BUSY
+
+
+def test_the_names_of_fields_and_members_are_not_reported():
+    assert find_reachable_strings([Worker]) == {}
 
 
 def test_the_strings_of_a_role_are_not_sent():
