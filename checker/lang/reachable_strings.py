@@ -183,7 +183,7 @@ def _list_class_parts(cls: type[Any], choices: Choices) -> list[Any]:
         value
         for name, value in vars(cls).items()
         if (_is_written(value) if isfunction(value) else not name.endswith("__"))
-        and name not in ("_fields", "_field_defaults", *fields)
+        and name not in ("_fields", "_field_defaults", "__annotate_func__", "__annotate__", *fields)
     )
     constants = (value for _, value in vars(cls).get("__quorate_constants__", {}).values())
     return [*cls.__bases__, *defaults, *constants, *attributes]
