@@ -10,18 +10,19 @@ import ast
 import re
 import sys
 from collections import ChainMap, UserDict, UserList, defaultdict, deque
-from collections.abc import Iterator, Mapping, MappingView, Sequence
+from collections.abc import Iterable, Iterator, Mapping, MappingView, Sequence
 from contextlib import suppress
 from enum import Enum, EnumType
-from inspect import getattr_static, isclass, isfunction, ismodule
+from inspect import isclass, isfunction, ismodule
 from types import FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, Literal, get_args, get_origin
 
 from checker.lang import source
-from checker.lang.constant_flow import list_contents, list_named_values
+from checker.lang.constant_flow import Scope, list_contents, list_named_values
 from checker.lang.errors import Location
-from checker.lang.held_values import list_all_held, list_held
+from checker.lang.held_values import list_all_held, list_attached, list_held
 from checker.lang.hints import field_hints, strip_annotated
+from checker.lang.introspection import own_attributes
 from checker.lang.node_class import BaseNode, handled_types
 from checker.lang.owners import is_generated, is_spec_module
 from checker.lang.plain import record_fields
@@ -64,18 +65,32 @@ def find_reachable_strings(classes: Sequence[type[BaseNode]]) -> dict[str, Locat
             fields = () if isclass(value) or ismodule(value) else _list_fields(value)
             parts += *get_args(value), *filter(isfunction, fields)  # a library's descriptor holds a method
         elif isfunction(value):
-            pending += _list_literals(value, choices, is_method=value in methods)
+            pending += _list_literals(value, classes, choices, is_method=value in methods)
             parts, at = [*parts, *list_named_values(value)], source.at_function(value) or at
         elif isclass(value):
             parts, at = _list_class_parts(value, choices), source.at_class(value) or at
         else:
             parts += type(value), *_list_fields(value)
-        pending += ((part, at) for part in parts)
+        pending += ((part, at) for part in (*parts, *_list_member_names(_list_unnamed(value, parts))))
     if id(_READS_NAME) in seen:
         for member, at in pending:
             if isinstance(member, Enum) and member.name:  # an empty `Flag` has no name
                 strings.setdefault(member.name, at)
     return strings
+
+
+def _list_unnamed(holder: Any, parts: Sequence[Any]) -> list[Any]:
+    """Return the parts of a value whose uses `_list_literals` cannot see, as it sees those of a global or `self.X`."""
+    if isfunction(holder):
+        return list_attached(holder)
+    if isclass(holder) and issubclass(holder, BaseNode):
+        return []
+    return [part for part in parts if part is not holder and part is not type(holder)]
+
+
+def _list_member_names(values: Iterable[Any]) -> list[str]:
+    """Return the keys of the enumerations among the values, since `Verb[request.op]` compares a string with them."""
+    return [name for value in values if isinstance(value, EnumType) for name in value.__members__]
 
 
 def _list_data(value: Any) -> list[Any]:
@@ -105,30 +120,27 @@ def _find_module(value: Any) -> str:
 
 
 def _list_literals(
-    function: FunctionType, choices: Choices, *, is_method: bool
+    function: FunctionType, classes: Sequence[type[BaseNode]], choices: Choices, *, is_method: bool
 ) -> Iterator[tuple[Any, Location]]:
     """Yield the constants in a function that may meet a request. Only in a node's method is `self.role` a role."""
-
-    def resolve(node: ast.AST) -> Any:
-        if isinstance(node, ast.Attribute):
-            return getattr_static(resolve(node.value), node.attr, None)
-        return function.__globals__.get(node.id) if isinstance(node, ast.Name) else None
-
     tree = source.code_node(function.__code__)
-    nodes: list[ast.AST] = [tree] if tree else []
+    if tree is None:
+        return
+    scope = Scope(function, tree, nodes=classes, classes=(), assigned=())
+    file = function.__code__.co_filename
+    nodes: list[ast.AST] = [tree]
     for node in nodes:  # the list grows
-        at = Location(function.__code__.co_filename, getattr(node, "lineno", 0))
+        values: list[Any] = [*_list_member_names(scope.resolve(node))]
         match node:
             case ast.Constant(value):
-                yield value, at
-            case ast.Attribute(owner, name) if (
-                isinstance(enum := resolve(owner), EnumType) and name in enum.__members__
-            ):
+                values.append(value)
+            case ast.Attribute(owner, name) if name in _list_member_names(scope.resolve(owner)):
                 continue
+            case ast.Attribute(attr="name" | "_name_" as name):
+                values += *choices.get(name, ()), _READS_NAME
             case ast.Attribute(attr=name):
-                yield [*choices.get(name, ()), _READS_NAME if name == "name" else None], at
-        if isinstance(enum := resolve(node), EnumType):  # as in `Verb[request.op]`
-            yield list(enum.__members__), at
+                values += choices.get(name, ())
+        yield from ((value, Location(file, getattr(node, "lineno", 0))) for value in values)
         nodes += _list_open_children(node, choices if is_method else {})
 
 
@@ -181,9 +193,9 @@ def _list_class_parts(cls: type[Any], choices: Choices) -> list[Any]:
     defaults = (default_of(cls, name, calls=False) for name in fields if name not in exempt)
     attributes = (
         value
-        for name, value in vars(cls).items()
+        for name, value in own_attributes(cls).items()
         if (_is_written(value) if isfunction(value) else not name.endswith("__"))
-        and name not in ("_fields", "_field_defaults", "__annotate_func__", "__annotate__", *fields)
+        and name not in ("_fields", "_field_defaults", *fields)
     )
     constants = (value for _, value in vars(cls).get("__quorate_constants__", {}).values())
     return [*cls.__bases__, *defaults, *constants, *attributes]

@@ -91,6 +91,19 @@ OPTIONS = SimpleNamespace(words={"spaced": True})
 TOTAL, CHAINED, QUEUED = Map({0: ("mapped",)}), ChainMap({"chained": True}), deque(["queued"])
 VIEW, PATTERN, MODE = {"viewed": True}.keys(), re.compile("matched"), Mode.FORCE
 
+MODES = {0: Mode}
+
+def build_lookup(kind):
+    return lambda op: kind[op]
+
+ENCLOSED = build_lookup(Mode)
+
+class Parser:
+    kind = Mode
+
+    def parse(self, op):
+        return self.kind[op]
+
 class Guard:
     role = ""
 
@@ -114,6 +127,7 @@ class Policy:
 
 SPEC = """
 from dataclasses import dataclass
+from enum import Enum
 from typing import ClassVar, Literal
 
 from quorate import BaseNode, System, SystemState, always, frozen, on_request
@@ -131,6 +145,9 @@ class Command:
     op: str
 
 class Server(BaseNode):
+    class Level(Enum):
+        URGENT = 1
+
     ADMIN: ClassVar[str] = "node"
     keyword: ClassVar[str] = "keyword"
     unchanged: str = "unchanged"
@@ -200,6 +217,10 @@ MISSED = {
     "bytes": ("request.op.encode() == b'encoded'", "encoded"),
     "names_of_enum": ("request.op in rules.Mode.__members__", "FORCE"),
     "lookup_in_enum": ("bool(rules.Mode[request.op])", "FORCE"),
+    "enclosed_enum": ("bool(rules.ENCLOSED(request.op))", "FORCE"),
+    "enum_in_table": ("bool(rules.MODES[0][request.op])", "FORCE"),
+    "enum_of_helper": ("bool(rules.Parser().parse(request.op))", "FORCE"),
+    "enum_of_node": ("bool(self.Level[request.op])", "URGENT"),
     "name_of_member": ("request.op == rules.MODE.name", "FORCE"),
     "helper_with_a_role": ("rules.Guard().is_admin()", "guarded"),
     "helper_with_invalid_annotation": ("request.op == rules.Untyped().word", "untyped"),
@@ -285,11 +306,15 @@ class Phase(Enum):
 
 
 class Worker(BaseNode):
+    class Load(Enum):
+        HIGH = 0
+
     phase: Phase = Phase.IDLE
 
     @on_request
     def serve(self, request: Put) -> None:
-        self.phase = Phase.BUSY
+        if self.Load.HIGH:
+            self.phase = Phase.BUSY
 
 
 def test_the_names_of_fields_and_members_are_not_reported():
