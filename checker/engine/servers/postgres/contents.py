@@ -47,10 +47,15 @@ _CALLERS = f"""
 _OPAQUE = f"SELECT proname::text {_OWN} UNION SELECT relname::text {_RELATIONS} = 'v'"
 _KEYS = """
     SELECT json_build_array(indrelid::regclass, array_agg(lower(attname))) FROM pg_index
-    JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY(indkey)
+    JOIN pg_attribute own ON attrelid = indrelid AND attnum = ANY(indkey)
     WHERE indisunique AND indrelid >= 16384 AND indpred IS NULL AND indexprs IS NULL
-    GROUP BY indexrelid, indrelid HAVING bool_and(attnotnull)
+    GROUP BY indexrelid, indrelid HAVING bool_and(attnotnull AND NOT EXISTS (
+        SELECT FROM pg_attribute
+        WHERE attrelid = indrelid AND attname <> own.attname AND lower(attname) = lower(own.attname)
+    ))
 """
+"""Statements are read in lower case, so a key does not count if another column differs from its own only in case."""
+
 _GUARDED = f"SELECT relname::text {_RELATIONS} IN ('r', 'p', 'v') AND (relrowsecurity OR relacl IS NOT NULL)"
 
 GATE = 0x51554F52

@@ -453,3 +453,11 @@ def test_a_column_that_only_has_the_name_of_a_key_is_no_key(source):
 def test_an_order_by_key_is_total_only_without_a_join(join, has_ties):
     query = Statement(f"SELECT v FROM cell{join} ORDER BY k LIMIT 1")
     assert query.may_have_ties({"cell": [frozenset({"k"})]}, ()) == has_ties
+
+
+def test_a_column_that_differs_from_a_key_only_in_case_is_no_key():
+    schema = f"""{CELLS}
+    CREATE TABLE pair (id int PRIMARY KEY, "ID" int); INSERT INTO pair VALUES (1, 0), (2, 0);
+    """
+    (warning,) = search(['SELECT id + 0 FROM pair ORDER BY "ID" LIMIT 1'], schema=schema).warnings
+    assert limits.TIE in warning
