@@ -1,4 +1,4 @@
-"""Finds the constants that an expression in a node class may evaluate to, without running the user's code.
+"""Finds the constants that an expression in a node class may evaluate to, without calling the user's code.
 
 The analysis ignores the order of statements, and takes any string in an expression for a possible result. An extra
 string only costs states, while a missing one hides the branch that tests for it.
@@ -9,9 +9,10 @@ from __future__ import annotations
 import ast
 from collections import defaultdict, namedtuple
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from enum import EnumType
+from contextlib import suppress
+from enum import Enum, EnumType
 from inspect import getattr_static, isfunction
-from types import DynamicClassAttribute, FunctionType, MappingProxyType, MemberDescriptorType
+from types import FunctionType, MappingProxyType, MemberDescriptorType
 from typing import Any
 
 from checker.lang import source
@@ -19,12 +20,8 @@ from checker.lang.held_values import list_all_held, read_enclosed
 from checker.lang.hints import field_hints
 from checker.lang.owners import is_spec_module
 
-_FIELD_DESCRIPTORS = (
-    MemberDescriptorType,
-    DynamicClassAttribute,
-    type(vars(namedtuple("Pair", "first"))["first"]),
-)
-"""The descriptors of slots, enumerations and named tuples, which only read a stored value."""
+_FIELD_DESCRIPTORS = (MemberDescriptorType, type(vars(namedtuple("Pair", "first"))["first"]))
+"""The descriptors of slots and named tuples, which only read a stored value."""
 
 _RECEIVERS = ("self", "cls")
 
@@ -59,7 +56,7 @@ class Scope:
         assigned: Collection[str],
     ) -> None:
         self.tree = tree
-        self._names = function.__globals__ | read_enclosed(function)
+        self._names = read_names(function)
         self._owners = [*nodes, *filter(is_spec_module, list_named_values(function))]
         self._classes, self._assigned = classes, assigned
         code = function.__code__
@@ -120,12 +117,23 @@ class Scope:
         return [*((part, self) for part in parts), *self._results[node]]
 
 
+def read_names(function: FunctionType) -> dict[str, Any]:
+    """Return a function's globals and closure variables, and what it imports in its body."""
+    names = function.__globals__ | read_enclosed(function)
+    tree = source.code_node(function.__code__)
+    for node in ast.walk(tree) if tree else ():
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            with suppress(Exception):  # the search reports the error if it reaches the statement
+                exec(compile(ast.Module([node], []), function.__code__.co_filename, "exec"), names)  # noqa: S102
+    return names
+
+
 def list_named_values(function: FunctionType) -> list[Any]:
-    """Return the globals that a function names, and the attributes that it names in the spec's modules."""
+    """Return the constants that a function names, and the attributes that it names in the spec's modules."""
     tree = source.code_node(function.__code__)
     if tree is None:
         return []
-    scope = function.__globals__
+    scope = read_names(function)
     values = [scope[node.id] for node in source.nodes_in(tree, ast.Name) if node.id in scope]
     attributes = [node.attr for node in source.nodes_in(tree, ast.Attribute)]
     modules = set()
@@ -187,8 +195,16 @@ def _list_bindings(tree: ast.AST) -> Iterator[tuple[str, ast.AST]]:
 
 def _read_attributes(owners: Iterable[Any], name: str) -> list[Any]:
     """Return an attribute of each owner that has it, without running a property."""
-    values = []
-    for owner in owners:
-        value = getattr_static(owner, name, None)
-        values.append(getattr(owner, name, None) if isinstance(value, _FIELD_DESCRIPTORS) else value)
-    return [value for value in values if value is not None]
+    return [value for owner in owners if (value := _read_attribute(owner, name)) is not None]
+
+
+def _read_attribute(owner: Any, name: str) -> Any:
+    if isinstance(owner, EnumType) and name in owner.__members__:
+        return owner.__members__[name]
+    if isinstance(owner, Enum) and name in ("name", "value"):
+        return owner._name_ if name == "name" else owner._value_
+    value = getattr_static(owner, name, None)
+    if isinstance(value, _FIELD_DESCRIPTORS):
+        with suppress(AttributeError, TypeError):  # the slot is empty, or the owner is its class
+            return value.__get__(owner)
+    return value

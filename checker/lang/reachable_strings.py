@@ -10,7 +10,7 @@ import ast
 import re
 import sys
 from collections import ChainMap, UserDict, UserList, defaultdict, deque
-from collections.abc import Iterable, Iterator, Mapping, MappingView, Sequence
+from collections.abc import Iterator, Mapping, MappingView, Sequence
 from contextlib import suppress
 from enum import Enum, EnumType
 from inspect import isclass, isfunction, ismodule
@@ -18,7 +18,7 @@ from types import FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any, Literal, get_args, get_origin
 
 from checker.lang import source
-from checker.lang.constant_flow import Scope, list_contents, list_named_values
+from checker.lang.constant_flow import list_contents, list_named_values, read_names
 from checker.lang.errors import Location
 from checker.lang.held_values import list_all_held, list_attached, list_held
 from checker.lang.hints import field_hints, strip_annotated
@@ -31,8 +31,8 @@ from checker.lang.values import Map
 
 _TIMER_METHODS = ("set_timer", "cancel_timer", "ticks_left")
 
-_READS_NAME = object()
-"""Stands for a use of `.name`, which may read the name of any member of an enumeration."""
+Uses = dict[tuple[str, str | None], Location]
+"""Each name of a variable or attribute in the code, with the attribute that is read from it, if there is one."""
 
 Choices = Mapping[str, Sequence[Any]]
 """The values of each field of a node that has a `Literal` type, such as its role."""
@@ -53,44 +53,58 @@ def find_reachable_strings(classes: Sequence[type[BaseNode]]) -> dict[str, Locat
     methods = set(filter(isfunction, list_all_held(attributes)))
     pending: list[tuple[Any, Location | None]] = [(cls, None) for cls in (*classes, *records)]
     strings: dict[str, Location | None] = {}
+    uses: Uses = {}
+    namespaces: list[Mapping[str, Any]] = []
     seen: set[int] = set()
     for value, at in pending:  # the list grows, and keeps every value alive so that no id is reused
         if id(value) in seen:
             continue
         seen.add(id(value))
         parts, module = [*list_held(value), *_list_data(value)], _find_module(value)
+        names: Mapping[str, Any] = vars(value) if isclass(value) or ismodule(value) else {}
         if isinstance(value, str):
             strings.setdefault(str.__str__(value), at)
         if module not in modules and not is_spec_module(sys.modules.get(module)):
             fields = () if isclass(value) or ismodule(value) else _list_fields(value)
             parts += *get_args(value), *filter(isfunction, fields)  # a library's descriptor holds a method
         elif isfunction(value):
-            pending += _list_literals(value, classes, choices, is_method=value in methods)
+            pending += _list_literals(value, choices, uses, is_method=value in methods)
+            names = read_names(value)
             parts, at = [*parts, *list_named_values(value)], source.at_function(value) or at
         elif isclass(value):
             parts, at = _list_class_parts(value, choices), source.at_class(value) or at
         else:
             parts += type(value), *_list_fields(value)
-        pending += ((part, at) for part in (*parts, *_list_member_names(_list_unnamed(value, parts))))
-    if id(_READS_NAME) in seen:
-        for member, at in pending:
-            if isinstance(member, Enum) and member.name:  # an empty `Flag` has no name
-                strings.setdefault(member.name, at)
-    return strings
+        namespaces.append(names)
+        pending += ((part, at) for part in (*parts, *_list_unnamed_keys(value, parts, names)))
+    keys = dict(_list_read_keys(namespaces, uses))
+    if any(attribute in ("name", "_name_") for _, attribute in uses):  # it may be that of any member
+        keys |= {each.name: at for each, at in reversed(pending) if isinstance(each, Enum) and each.name}
+    return strings | {key: at for key, at in keys.items() if key not in strings}
 
 
-def _list_unnamed(holder: Any, parts: Sequence[Any]) -> list[Any]:
-    """Return the parts of a value whose uses `_list_literals` cannot see, as it sees those of a global or `self.X`."""
+def _list_unnamed_keys(holder: Any, parts: Sequence[Any], names: Mapping[str, Any]) -> list[str]:
+    """Return the keys of the enumerations that a value holds without a name, so that their uses cannot be seen."""
     if isfunction(holder):
-        return list_attached(holder)
-    if isclass(holder) and issubclass(holder, BaseNode):
-        return []
-    return [part for part in parts if part is not holder and part is not type(holder)]
+        parts, names = list_attached(holder), {}
+    named = {*map(id, (holder, type(holder), *get_args(holder), *names.values()))}
+    unnamed = (part for part in parts if isinstance(part, EnumType) and id(part) not in named)
+    return [key for enum in unnamed for key in enum.__members__]
 
 
-def _list_member_names(values: Iterable[Any]) -> list[str]:
-    """Return the keys of the enumerations among the values, since `Verb[request.op]` compares a string with them."""
-    return [name for value in values if isinstance(value, EnumType) for name in value.__members__]
+def _list_read_keys(namespaces: Sequence[Mapping[str, Any]], uses: Uses) -> Iterator[tuple[str, Location]]:
+    """Yield the keys of each enumeration that the code uses other than to name a member, as in `Verb[request.op]`.
+
+    Variables and attributes are matched by name alone, so a name with two meanings can only add keys.
+    """
+    enums = defaultdict(list)
+    for name, value in (item for names in namespaces for item in names.items()):
+        if issubclass(type(value), EnumType):
+            enums[name].append(value)
+    for (name, attribute), at in uses.items():
+        for enum in enums[name]:
+            if attribute not in enum.__members__:
+                yield from ((key, at) for key in enum.__members__)
 
 
 def _list_data(value: Any) -> list[Any]:
@@ -120,28 +134,24 @@ def _find_module(value: Any) -> str:
 
 
 def _list_literals(
-    function: FunctionType, classes: Sequence[type[BaseNode]], choices: Choices, *, is_method: bool
+    function: FunctionType, choices: Choices, uses: Uses, *, is_method: bool
 ) -> Iterator[tuple[Any, Location]]:
-    """Yield the constants in a function that may meet a request. Only in a node's method is `self.role` a role."""
+    """Yield the constants in a function that may meet a request, and add its names to `uses`.
+
+    Only in a node's method is `self.role` a role.
+    """
     tree = source.code_node(function.__code__)
-    if tree is None:
-        return
-    scope = Scope(function, tree, nodes=classes, classes=(), assigned=())
-    file = function.__code__.co_filename
-    nodes: list[ast.AST] = [tree]
-    for node in nodes:  # the list grows
-        values: list[Any] = [*_list_member_names(scope.resolve(node))]
+    nodes: list[tuple[ast.AST, str | None]] = [(tree, None)] if tree else []
+    for node, attribute in nodes:  # the list grows
+        at = Location(function.__code__.co_filename, getattr(node, "lineno", 0))
         match node:
             case ast.Constant(value):
-                values.append(value)
-            case ast.Attribute(owner, name) if name in _list_member_names(scope.resolve(owner)):
-                continue
-            case ast.Attribute(attr="name" | "_name_" as name):
-                values += *choices.get(name, ()), _READS_NAME
+                yield value, at
             case ast.Attribute(attr=name):
-                values += choices.get(name, ())
-        yield from ((value, Location(file, getattr(node, "lineno", 0))) for value in values)
-        nodes += _list_open_children(node, choices if is_method else {})
+                yield choices.get(name), at
+        uses.setdefault((getattr(node, "id", None) or getattr(node, "attr", ""), attribute), at)
+        children = _list_open_children(node, choices if is_method else {})
+        nodes += ((child, getattr(node, "attr", None)) for child in children)
 
 
 def _list_open_children(node: ast.AST, choices: Choices) -> list[ast.AST]:

@@ -16,6 +16,7 @@ from checker.lang.reachable_strings import find_reachable_strings
 from checker.library.discovery import find
 
 RULES = """
+import enum
 import re
 from collections import ChainMap, deque
 from dataclasses import dataclass
@@ -104,6 +105,13 @@ class Parser:
     def parse(self, op):
         return self.kind[op]
 
+class Weight(Enum):
+    NONE = 0
+
+    @enum.property
+    def inverse(self):
+        return 1 // self.value
+
 class Guard:
     role = ""
 
@@ -188,6 +196,7 @@ TESTS = {
     "constructor": "request.op in frozenset({'drop'})",
     "members_of_enum": "request.op in list(rules.Verb)",
     "keys": "request.op in rules.ALIASES.keys()",
+    "property_that_raises": "request.op == 'drop' or self.role == 'leader' and request.op == rules.Weight.NONE.inverse",
     "item": "request.op == rules.ALIASES['remove']",
     "argument": "rules.equals(request.op, 'passed')",
     "keyword_argument": "rules.equals(request.op, word='passed')",
@@ -237,6 +246,20 @@ def write_spec(folder, case, test):
 @pytest.mark.parametrize("case", TESTS)
 def test_a_compared_string_is_sent(case, tmp_path):
     result = check_model(write_spec(tmp_path, case, TESTS[case])(), deadlock=False, engine="python")
+    assert [prop.name for prop in result.violated] == ["is_intact"]
+
+
+@pytest.mark.parametrize("strings", [{}, {"strings": 2}])
+@pytest.mark.parametrize(
+    ("case", "statement", "constant"),
+    [("name", "from {} import ADMIN", "ADMIN"), ("module", "import {} as late", "late.ADMIN")],
+)
+def test_a_string_that_a_handler_imports_is_sent(case, statement, constant, strings, tmp_path):
+    module = f"late_{case}_{len(strings)}"
+    (tmp_path / f"{module}.py").write_text("ADMIN = 'late'")
+    test = f"False; {statement.format(module)}; self.is_damaged = request.op == {constant}"
+    spec = write_spec(tmp_path, module, test)
+    result = check_model(spec(**strings), deadlock=False, engine="python")
     assert [prop.name for prop in result.violated] == ["is_intact"]
 
 
@@ -305,6 +328,14 @@ class Phase(Enum):
     BUSY = 1
 
 
+MaybePhase = Phase | None
+
+
+class Lock:
+    class State(Enum):
+        FREE = 0
+
+
 class Worker(BaseNode):
     class Load(Enum):
         HIGH = 0
@@ -313,7 +344,7 @@ class Worker(BaseNode):
 
     @on_request
     def serve(self, request: Put) -> None:
-        if self.Load.HIGH:
+        if self.Load.HIGH.value == Lock.State.FREE.value and isinstance(self.phase, MaybePhase):
             self.phase = Phase.BUSY
 
 
