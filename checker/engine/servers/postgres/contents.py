@@ -46,16 +46,13 @@ _CALLERS = f"""
 """
 _OPAQUE = f"SELECT proname::text {_OWN} UNION SELECT relname::text {_RELATIONS} = 'v'"
 _KEYS = """
-    SELECT json_build_array(indrelid::regclass, array_agg(lower(attname))) FROM pg_index
-    JOIN pg_attribute own ON attrelid = indrelid AND attnum = ANY(indkey)
+    SELECT json_build_array(
+        indrelid::regclass, array_agg(attname), array(SELECT attname FROM pg_attribute WHERE attrelid = indrelid)
+    ) FROM pg_index
+    JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY(indkey)
     WHERE indisunique AND indrelid >= 16384 AND indpred IS NULL AND indexprs IS NULL
-    GROUP BY indexrelid, indrelid HAVING bool_and(attnotnull AND NOT EXISTS (
-        SELECT FROM pg_attribute
-        WHERE attrelid = indrelid AND attname <> own.attname AND lower(attname) = lower(own.attname)
-    ))
+    GROUP BY indexrelid, indrelid HAVING bool_and(attnotnull)
 """
-"""Statements are read in lower case, so a key does not count if another column differs from its own only in case."""
-
 _GUARDED = f"SELECT relname::text {_RELATIONS} IN ('r', 'p', 'v') AND (relrowsecurity OR relacl IS NOT NULL)"
 
 GATE = 0x51554F52
@@ -130,9 +127,12 @@ class Tables:
             )
         )
         self.keys: dict[str, list[frozenset[str]]] = {word: [] for word in self.words.values()}
-        for name, columns in map(json.loads, admin.ask(_KEYS)):
-            if [*self.words.values()].count(self.words.get(name, "")) == 1:  # two schemas can use one name
-                self.keys[self.words[name]].append(frozenset(columns))
+        for name, key, columns in map(json.loads, admin.ask(_KEYS)):
+            # Statements are read in lower case and without schemas, so a name may have two meanings.
+            words = frozenset(map(str.lower, key))
+            is_clear = sum(column.lower() in words for column in columns) == len(key)
+            if is_clear and [*self.words.values()].count(self.words.get(name, "")) == 1:
+                self.keys[self.words[name]].append(words)
         if not admin.ask("SELECT 1 FROM pg_trigger WHERE tgname = 'quorate_gate'"):
             admin.ask("; ".join(_GATE_TRIGGER.format(name) for name in self.words))
         parts = [f"quote_literal(array(SELECT _r FROM ONLY {name} _r ORDER BY ctid))" for name in self.names]

@@ -455,9 +455,12 @@ def test_an_order_by_key_is_total_only_without_a_join(join, has_ties):
     assert query.may_have_ties({"cell": [frozenset({"k"})]}, ()) == has_ties
 
 
-def test_a_column_that_differs_from_a_key_only_in_case_is_no_key():
+@pytest.mark.parametrize("key", ["id", "é"])
+def test_a_column_that_differs_from_a_key_only_in_case_is_no_key(key):
     schema = f"""{CELLS}
-    CREATE TABLE pair (id int PRIMARY KEY, "ID" int); INSERT INTO pair VALUES (1, 0), (2, 0);
+    CREATE TABLE pair ({key} int PRIMARY KEY, "{key.upper()}" int); INSERT INTO pair VALUES (1, 0), (2, 0);
     """
-    (warning,) = search(['SELECT id + 0 FROM pair ORDER BY "ID" LIMIT 1'], schema=schema).warnings
+    (warning,) = search(
+        [f'SELECT {key} + 0 FROM pair ORDER BY "{key.upper()}" LIMIT 1'], schema=schema
+    ).warnings
     assert limits.TIE in warning
