@@ -57,7 +57,7 @@ class Scope:
     ) -> None:
         self.tree = tree
         self._names = read_names(function)
-        self._owners = [*nodes, *filter(is_spec_module, list_named_values(function))]
+        self._owners = [*nodes, *filter(is_spec_module, _add_module_attributes(self._names, tree))]
         self._classes, self._assigned = classes, assigned
         code = function.__code__
         self._parameters = [name for name in code.co_varnames[: code.co_argcount] if name not in _RECEIVERS]
@@ -77,7 +77,7 @@ class Scope:
         """Return the constants that a name or a dotted name may mean."""
         match node:
             case ast.Name(name) if name in self._names:
-                return [self._names[name]]
+                return self._names[name]
             case ast.Attribute(owner, name):
                 values = _read_attributes(self.resolve(owner), name)
                 if values or name in self._assigned:  # a field that is assigned has no fixed value
@@ -117,24 +117,33 @@ class Scope:
         return [*((part, self) for part in parts), *self._results[node]]
 
 
-def read_names(function: FunctionType) -> dict[str, Any]:
-    """Return a function's globals and closure variables, and what it imports in its body."""
-    names = function.__globals__ | read_enclosed(function)
+def read_names(function: FunctionType) -> dict[str, list[Any]]:
+    """Return every constant that each name in a function may mean: a global, a closure variable or an import.
+
+    Which import binds a name depends on the branch that is taken, and on the nested function that uses the name.
+    """
     tree = source.code_node(function.__code__)
-    for node in ast.walk(tree) if tree else ():
-        if isinstance(node, ast.Import | ast.ImportFrom):
-            with suppress(Exception):  # the search reports the error if it reaches the statement
-                exec(compile(ast.Module([node], []), function.__code__.co_filename, "exec"), names)  # noqa: S102
+    if tree is None:
+        return {}
+    outer = function.__globals__ | read_enclosed(function)
+    names = {node.id: [outer[node.id]] for node in source.nodes_in(tree, ast.Name) if node.id in outer}
+    for node in (*source.nodes_in(tree, ast.Import), *source.nodes_in(tree, ast.ImportFrom)):
+        imported: dict[str, Any] = {}
+        with suppress(Exception):  # the search reports the error if it reaches the statement
+            exec(compile(ast.Module([node], []), function.__code__.co_filename, "exec"), outer, imported)  # noqa: S102
+        for name, value in imported.items():
+            names.setdefault(name, []).append(value)
     return names
 
 
 def list_named_values(function: FunctionType) -> list[Any]:
     """Return the constants that a function names, and the attributes that it names in the spec's modules."""
     tree = source.code_node(function.__code__)
-    if tree is None:
-        return []
-    scope = read_names(function)
-    values = [scope[node.id] for node in source.nodes_in(tree, ast.Name) if node.id in scope]
+    return _add_module_attributes(read_names(function), tree) if tree else []
+
+
+def _add_module_attributes(names: Mapping[str, Sequence[Any]], tree: ast.AST) -> list[Any]:
+    values = [value for meanings in names.values() for value in meanings]
     attributes = [node.attr for node in source.nodes_in(tree, ast.Attribute)]
     modules = set()
     for value in values:  # the list grows

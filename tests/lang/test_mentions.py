@@ -122,6 +122,9 @@ class Guard:
 class Untyped:
     word: "OnlyForTypeCheckers" = "untyped"
 
+def read_admin(module):
+    return module.ADMIN
+
 def is_any(op, *words):
     return op in words
 
@@ -143,7 +146,7 @@ from quorate import BaseNode, System, SystemState, always, frozen, on_request
 import {module} as rules
 from {module} import Policy, is_drop
 
-ADMIN = "own"
+ADMIN, MODULES = "own", {{0: rules}}
 
 def is_reset(op):
     return False
@@ -233,6 +236,12 @@ MISSED = {
     "name_of_member": ("request.op == rules.MODE.name", "FORCE"),
     "helper_with_a_role": ("rules.Guard().is_admin()", "guarded"),
     "helper_with_invalid_annotation": ("request.op == rules.Untyped().word", "untyped"),
+    "module_as_argument": ("request.op == rules.read_admin(rules)", "admin"),
+    "module_in_table": ("request.op == MODULES[0].get_password()", "secret"),
+    "attribute_of_node": ("bool(getattr(self, request.op, None))", "serve"),
+    "attribute_of_module": ("hasattr(rules, request.op)", "ALIASES"),
+    "dictionary_of_class": ("request.op in Policy.__dict__", "is_reset"),
+    "fields_of_tuple": ("request.op in rules.ROOT._asdict()", "name"),
 }
 
 
@@ -260,6 +269,40 @@ def test_a_string_that_a_handler_imports_is_sent(case, statement, constant, stri
     test = f"False; {statement.format(module)}; self.is_damaged = request.op == {constant}"
     spec = write_spec(tmp_path, module, test)
     result = check_model(spec(**strings), deadlock=False, engine="python")
+    assert [prop.name for prop in result.violated] == ["is_intact"]
+
+
+IMPORTS = {
+    "branches": """
+        if self.role == "follower":
+            from {0}_first import ADMIN as word
+        else:
+            from {0}_second import ADMIN as word
+        self.is_damaged = request.op == word
+    """,
+    "modules": """
+        if self.role == "follower":
+            import {0}_first as late
+        else:
+            import {0}_second as late
+        self.is_damaged = late.is_admin(request.op)
+    """,
+    "hidden_global": """
+        def read_other():
+            from {0}_second import ADMIN
+            return ADMIN
+        self.is_damaged = request.op == ADMIN
+    """,
+}
+
+
+@pytest.mark.parametrize("case", IMPORTS)
+def test_a_later_import_does_not_hide_a_string(case, tmp_path):
+    for word in ("first", "second"):
+        module = f"ADMIN = {word!r}\ndef is_admin(op):\n    return op == ADMIN\n"
+        (tmp_path / f"{case}_{word}.py").write_text(module)
+    spec = write_spec(tmp_path, case, "False" + IMPORTS[case].format(case))
+    result = check_model(spec(strings=2), deadlock=False, engine="python")
     assert [prop.name for prop in result.violated] == ["is_intact"]
 
 
