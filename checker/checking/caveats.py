@@ -24,6 +24,7 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import has_blocking_process
 from checker.frontend.user_code import list_roots
 from checker.lang import source
+from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED
 from checker.lang.model import Model
 from checker.lang.wrappers import as_written
 from checker.library.discovery import is_broken
@@ -57,7 +58,7 @@ def add_warnings(result: Result, *warnings: Diagnostic) -> Result:
 def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
     """Return the warnings about the functions of a spec. Raises SpecError for definite errors."""
     warnings = all_with_code(WarningCode.SUSPICIOUS_CODE, lint(declaration))
-    warnings += tuple(_warn_of_drawn_values(declaration))
+    warnings += (*_warn_of_drawn_values(declaration), *_warn_of_inspected_strings(declaration))
     if (calls := find_blocking_calls(_written_class(declaration))) is None:
         return warnings
     text = (
@@ -66,6 +67,30 @@ def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
         "Make the methods `async def`, or the process a plain `def`, or put `await step()` between the calls. If they are atomic, make them one method."
     )
     return *warnings, Diagnostic(WarningCode.BLOCKING_CALLS, text, calls[1])
+
+
+def _warn_of_inspected_strings(declaration: Declaration) -> Iterator[Diagnostic]:
+    """Warn unless the few strings that clients send stand for all others."""
+    model = declaration.model
+    fields = [
+        f"`{record.__name__}.{name}`" for record, name, kind in getattr(model, SAMPLED, ()) if kind is str
+    ]
+    if not fields or getattr(model, SAMPLE_CONSTANTS[str]) == 0:  # then no string stands for others
+        return
+    from checker.compiler.opaque_strings import find_inspection  # most models never need the compiler here
+
+    if inspection := find_inspection(declaration):
+        code = f"the code at {format_place(inspection.at)}" if inspection.at else "the model"
+        reason = (
+            "may do more than copy them, or compare them with strings that clients send too"
+            if inspection.is_compiled
+            else "is outside the compiled subset, so Quorate cannot tell what it does with them"
+        )
+        text = (
+            f"clients send only a few strings as {' and '.join(fields)}, and {code} {reason}. "
+            "Other strings may behave differently. List what clients send with `Literal`."
+        )
+        yield Diagnostic(WarningCode.INSPECTED_STRING, text, inspection.at)
 
 
 def _warn_of_drawn_values(declaration: Declaration) -> Iterator[Diagnostic]:

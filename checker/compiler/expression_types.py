@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Any
 
 from checker.compiler.compile_model import ModelCompiler
@@ -19,8 +18,8 @@ from checker.lang.types import BoolType, EnumType, FiniteType, IntType, MapType,
 class ExpressionTypes:
     """Compiles a model, and keeps every type that each expression had.
 
-    The types say nothing about calls from the methods that did not compile, which `refused` lists. `functions` are
-    those that the compiler reached. Raises SpecError if a class of the state cannot be compiled.
+    The types say nothing about calls from the methods that did not compile, which `refused` lists, and `error`
+    says why. `functions` are those that the compiler reached. Raises SpecError if a class of the state cannot be compiled.
     """
 
     def __init__(self, declaration: Declaration) -> None:
@@ -28,8 +27,11 @@ class ExpressionTypes:
         self._types: dict[tuple[object, ...], list[FiniteType]] = {}
         self._tracks_order = declaration.plain
         compiler = ModelCompiler(declaration)
-        with suppress(SpecError):
+        self.error: SpecError | None = None
+        try:
             compiler.program(None)
+        except SpecError as error:
+            self.error = error
         self.functions = compiler.unit.functions_read()
         # CPython lets a field hold a value of another type until the step ends.
         self._tracks_identities = not _has_identities(*compiler.unit.misfits)

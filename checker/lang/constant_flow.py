@@ -1,4 +1,4 @@
-"""Finds the constants that an expression in a node class may evaluate to, without calling the user's code.
+"""Finds the constants that an expression in a node class may evaluate to. It runs only import statements.
 
 The analysis ignores the order of statements, and takes any string in an expression for a possible result. An extra
 string only costs states, while a missing one hides the branch that tests for it.
@@ -57,7 +57,7 @@ class Scope:
     ) -> None:
         self.tree = tree
         self._names = read_names(function)
-        self._owners = [*nodes, *filter(is_spec_module, _add_module_attributes(self._names, tree))]
+        self._owners = [*nodes, *filter(is_spec_module, _list_values(self._names, tree))]
         self._classes, self._assigned = classes, assigned
         code = function.__code__
         self._parameters = [name for name in code.co_varnames[: code.co_argcount] if name not in _RECEIVERS]
@@ -120,7 +120,7 @@ class Scope:
 def read_names(function: FunctionType) -> dict[str, list[Any]]:
     """Return every constant that each name in a function may mean: a global, a closure variable or an import.
 
-    Which import binds a name depends on the branch that is taken, and on the nested function that uses the name.
+    It runs the function's import statements. Which one binds a name depends on the branch, so all of them count.
     """
     tree = source.code_node(function.__code__)
     if tree is None:
@@ -139,10 +139,10 @@ def read_names(function: FunctionType) -> dict[str, list[Any]]:
 def list_named_values(function: FunctionType) -> list[Any]:
     """Return the constants that a function names, and the attributes that it names in the spec's modules."""
     tree = source.code_node(function.__code__)
-    return _add_module_attributes(read_names(function), tree) if tree else []
+    return _list_values(read_names(function), tree) if tree else []
 
 
-def _add_module_attributes(names: Mapping[str, Sequence[Any]], tree: ast.AST) -> list[Any]:
+def _list_values(names: Mapping[str, Sequence[Any]], tree: ast.AST) -> list[Any]:
     values = [value for meanings in names.values() for value in meanings]
     attributes = [node.attr for node in source.nodes_in(tree, ast.Attribute)]
     modules = set()

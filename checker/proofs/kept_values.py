@@ -55,9 +55,10 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
         reasons[SMALLEST_INT] = (
             f"It did not succeed for negative numbers. If clients send none, write `{SMALLEST_INT}: int = 0` in the model."
         )
-    if is_sampled(model, str) and (at := find_inspection(declaration)) is not None:
+    if is_sampled(model, str) and (inspection := find_inspection(declaration)) is not None:
+        where = f" at {format_place(inspection.at)}" if inspection.at else ""
         reasons[SAMPLE_CONSTANTS[str]] = (
-            f"Other strings may behave differently at {format_place(at)}. List those that clients send with `Literal`."
+            f"Other strings may behave differently{where}. List those that clients send with `Literal`."
         )
     for name, reason in reasons.items():
         if name not in (*proof.any_bound, *proof.any_size):

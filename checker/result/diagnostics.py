@@ -48,6 +48,7 @@ class WarningCode(Enum):
     ORDER_DEPENDENT_CHOICE = "order-dependent-choice"
     SUSPICIOUS_CODE = "suspicious-code"
     SUSPICIOUS_DECLARATION = "suspicious-declaration"
+    INSPECTED_STRING = "inspected-string"
     BEHAVIOURS_ABANDONED = "behaviours-abandoned"
     BROKEN_VARIANT_PASSED = "broken-variant-passed"
     GUESSED_BOUND = "guessed-bound"

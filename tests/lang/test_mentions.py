@@ -122,9 +122,6 @@ class Guard:
 class Untyped:
     word: "OnlyForTypeCheckers" = "untyped"
 
-def read_admin(module):
-    return module.ADMIN
-
 def is_any(op, *words):
     return op in words
 
@@ -146,7 +143,7 @@ from quorate import BaseNode, System, SystemState, always, frozen, on_request
 import {module} as rules
 from {module} import Policy, is_drop
 
-ADMIN, MODULES = "own", {{0: rules}}
+ADMIN = "own"
 
 def is_reset(op):
     return False
@@ -236,12 +233,6 @@ MISSED = {
     "name_of_member": ("request.op == rules.MODE.name", "FORCE"),
     "helper_with_a_role": ("rules.Guard().is_admin()", "guarded"),
     "helper_with_invalid_annotation": ("request.op == rules.Untyped().word", "untyped"),
-    "module_as_argument": ("request.op == rules.read_admin(rules)", "admin"),
-    "module_in_table": ("request.op == MODULES[0].get_password()", "secret"),
-    "attribute_of_node": ("bool(getattr(self, request.op, None))", "serve"),
-    "attribute_of_module": ("hasattr(rules, request.op)", "ALIASES"),
-    "dictionary_of_class": ("request.op in Policy.__dict__", "is_reset"),
-    "fields_of_tuple": ("request.op in rules.ROOT._asdict()", "name"),
 }
 
 

@@ -285,8 +285,10 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
                 f"`{record.__name__}.{name}` has no bounds, so clients send only {values}: "
                 f"to choose, write {constant}: int = 2 in the model"
             )
+            if kind is str:
+                text += ". If the field holds one of a few commands, list them with `Literal`."
             yield note("model/sampled-request", text, source.at_field(record, name))
-        elif kind is str:
+        if kind is str:
             text_fields.append(f"{record.__name__}.{name}")
     if text_fields:
         yield from _check_unsent_strings(cls, text_fields[0])
