@@ -88,7 +88,7 @@ def _search(declaration: Declaration, strings: _Strings) -> Inspection | None:
                     return Inspection(source.at_node(file, child))
             compared = list(all_parts(*_list_compared(parent, types, file)))
             if any(map(_is_open, compared)) and any(map(strings.has_unsent, compared)):
-                return Inspection(source.at_node(file, parent))
+                return Inspection(source.at_node(file, _list_operands(parent)[0]))
     return Inspection(types.error.problem.at, is_compiled=False) if types.error else None
 
 
