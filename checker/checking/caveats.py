@@ -24,7 +24,7 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import has_blocking_process
 from checker.frontend.user_code import list_roots
 from checker.lang import source
-from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED
+from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED
 from checker.lang.model import Model
 from checker.lang.wrappers import as_written
 from checker.library.discovery import is_broken
@@ -77,20 +77,18 @@ def _warn_of_inspected_strings(declaration: Declaration) -> Iterator[Diagnostic]
     ]
     if not fields or getattr(model, SAMPLE_CONSTANTS[str]) == 0:  # then no string stands for others
         return
-    from checker.compiler.opaque_strings import find_inspection  # most models never need the compiler here
+    from checker.compiler.opaque_strings import Use, list_inspections  # most models never need this import
 
-    if inspection := find_inspection(declaration):
-        code = f"the code at {format_place(inspection.at)}" if inspection.at else "the model"
-        reason = (
-            "may do more than copy them, or compare them with strings that clients send too"
-            if inspection.is_compiled
-            else "is outside the compiled subset, so Quorate cannot tell what it does with them"
-        )
+    # More strings are more of the same, like more nodes, unless they have to be ordered around a constant.
+    has_constants = any(isinstance(each, str) for each in getattr(model, MENTIONED))
+    within_bounds = (Use.COUNTS,) if has_constants else (Use.COUNTS, Use.ORDERS)
+    if found := next((x for x in list_inspections(declaration) if x.use not in within_bounds), None):
+        code = f"the code at {format_place(found.at)}" if found.at else "the model"
         text = (
-            f"clients send only a few strings as {' and '.join(fields)}, and {code} {reason}. "
-            "Other strings may behave differently. List what clients send with `Literal`."
+            f"{code} {found.use.value}. Clients send only a few strings as {' and '.join(fields)}, "
+            "and others may behave differently. List what clients send with `Literal`."
         )
-        yield Diagnostic(WarningCode.INSPECTED_STRING, text, inspection.at)
+        yield Diagnostic(WarningCode.INSPECTED_STRING, text, found.at)
 
 
 def _warn_of_drawn_values(declaration: Declaration) -> Iterator[Diagnostic]:

@@ -324,7 +324,8 @@ class Resolver:
 
     def _text(self, use: _Use) -> EnumType:
         if use.sampled and use.enumerated:
-            letters = ascii_lowercase[: self._constants[SAMPLE_CONSTANTS[str]]]
+            others = [letter for letter in ascii_lowercase if letter not in self._meanings.strings]
+            letters = others[: self._constants[SAMPLE_CONSTANTS[str]]]
             return EnumType(text_class([*letters, *self._meanings.strings]))
         if use.seen is None:
             raise _unbounded_error(

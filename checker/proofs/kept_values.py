@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from checker.checking.plan.larger_instances import list_search_bounds
-from checker.compiler.opaque_strings import find_inspection
+from checker.compiler.opaque_strings import list_inspections
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place
 from checker.frontend.lowering.lowered import lowering_of
@@ -55,8 +55,8 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
         reasons[SMALLEST_INT] = (
             f"It did not succeed for negative numbers. If clients send none, write `{SMALLEST_INT}: int = 0` in the model."
         )
-    if is_sampled(model, str) and (inspection := find_inspection(declaration)) is not None:
-        where = f" at {format_place(inspection.at)}" if inspection.at else ""
+    if is_sampled(model, str) and (inspections := list_inspections(declaration)):
+        where = f" at {format_place(at)}" if (at := inspections[0].at) else ""
         reasons[SAMPLE_CONSTANTS[str]] = (
             f"Other strings may behave differently{where}. List those that clients send with `Literal`."
         )

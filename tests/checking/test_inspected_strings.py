@@ -5,17 +5,22 @@ import linecache
 import pytest
 
 from checker.api import check_model
+from checker.compiler.opaque_strings import Use, list_inspections
+from checker.engine.declare import declare
 from checker.library.discovery import find
 from checker.result.diagnostics import WarningCode
 
 SPEC = """
 import os
-from dataclasses import dataclass
+from html import escape
+from dataclasses import dataclass, replace
 from typing import Literal
 
 from quorate import BaseNode, Constant, System, SystemState, always, frozen, on_request
 
 DRAIN = "drain"
+
+size = len
 
 is_long = lambda text: len(text) > 5
 
@@ -26,16 +31,22 @@ def read_separator(module):
 class Command:
     op: {kind}
 
+ROOT = Command("root")
+
 class Server(BaseNode):
     is_careless: Constant[bool] = False
+    reserved: Constant[str] = "root"
     role: Literal["follower", "leader"] = "follower"
     roles: dict[str, Literal["follower", "leader"]] = {{}}
     seen: set[str] = set()
+    last: Command | None = None
+    log: list[tuple[Literal["put", "delete"], str]] = []
     is_damaged: bool = False
 
     @on_request
     def serve(self, request: Command) -> None:
         self.is_damaged = {test}
+        self.last = request
 
     def drain(self) -> None: ...
 
@@ -46,7 +57,13 @@ class Store(System[Server]):
 
     @always
     def is_intact(self, w: SystemState[Server]) -> bool:
-        return not any(node.is_damaged for node in w.nodes.values())
+        return not any(node.is_damaged or {property} for node in w.nodes.values())
+
+    def is_root(self, command: Command | None) -> bool:
+        match command:
+            case Command(op="root"):
+                return True
+        return False
 """
 
 INSPECTIONS = {
@@ -59,8 +76,22 @@ INSPECTIONS = {
     "member_from_library": "bool({os.pardir} & {request.op})",
     "stored_from_library": "request.op in self.seen and False; self.seen |= {os.pardir}",
     "field_that_is_still_empty": "any(len(each) > 5 for each in self.seen)",
-    "number_of_keys": "len(self.roles) > 2",
+    "joined": "'/'.join(('users', request.op)) == 'users/root'",
+    "argument_of_method": "request.op != DRAIN and DRAIN.startswith(request.op)",
+    "substring": "request.op != '0123' and request.op in '0123'",
+    "alias": "size(request.op) > 5",
+    "order_around_constant": "request.op != DRAIN and max(request.op, DRAIN) != DRAIN",
+    "computed_field": "request == Command(DRAIN.upper())",
     "unreachable_with_these_constants": "self.is_careless and len(request.op) > 5",
+}
+
+PROPERTIES = {
+    "constant_record": "node.last == ROOT",
+    "constructor": "node.last == Command('root')",
+    "copy": "node.last is not None and node.last == replace(node.last, op='root')",
+    "order": "node.last is not None and max(node.last.op, 'm') != node.last.op and False",
+    "field_that_is_still_empty": "'root' in node.seen",
+    "display": "node.last is not None and node.last.op in ('root', 'admin')",
 }
 
 UNCOMPILED = {
@@ -72,15 +103,22 @@ UNCOMPILED = {
 HARMLESS = {
     "comparison": "request.op == DRAIN and self.role == 'leader'",
     "length_of_role": "len(self.role) > 9",
+    "count": "len(self.seen) > 2",
+    "order": "any(each < request.op for each in self.seen)",
+    "records_with_a_literal": "('put', request.op) in self.log",
     "member": "request.op in self.seen",
     "key": "self.roles.get(request.op) == 'leader'",
 }
 
 
-def list_warnings(folder, case, test, kind="str"):
+def write_spec(folder, case, test="False", prop="False", kind="str"):
     spec = folder / f"inspected_{case}.py"
-    spec.write_text(SPEC.format(kind=kind, test=test))
-    result = check_model(find(str(spec))(), deadlock=False, engine="python")
+    spec.write_text(SPEC.format(kind=kind, test=test, property=prop))
+    return find(str(spec))
+
+
+def list_warnings(*args, **kwargs):
+    result = check_model(write_spec(*args, **kwargs)(), deadlock=False, engine="python")
     assert not result.violated
     return [each for each in result.warnings if each.code is WarningCode.INSPECTED_STRING]
 
@@ -89,9 +127,36 @@ def list_warnings(folder, case, test, kind="str"):
 def test_code_that_looks_into_a_string_is_reported(case, tmp_path):
     (warning,) = list_warnings(tmp_path, case, INSPECTIONS[case])
     assert "`Command.op`" in warning
-    assert "may do more" in warning
+    assert "cannot tell" not in warning
     expected = "lambda text" if case == "lambda" else INSPECTIONS[case]
     assert expected in linecache.getline(warning.at.file, warning.at.line)
+
+
+@pytest.mark.parametrize("case", PROPERTIES)
+def test_a_property_that_compares_with_an_unsent_string_is_reported(case, tmp_path):
+    (warning,) = list_warnings(tmp_path, f"property_{case}", prop=PROPERTIES[case])
+    assert PROPERTIES[case] in linecache.getline(warning.at.file, warning.at.line)
+
+
+def test_a_pattern_with_an_unsent_string_is_reported(tmp_path):
+    (warning,) = list_warnings(tmp_path, "pattern", prop="self.is_root(node.last)")
+    assert "match command" in linecache.getline(warning.at.file, warning.at.line)
+
+
+def test_a_function_of_a_library_is_analysed(tmp_path):
+    (warning,) = list_warnings(tmp_path, "library", "escape(request.op) != request.op")
+    assert "characters" in warning
+
+
+def test_a_change_of_a_string_constant_is_analysed_again(tmp_path):
+    spec = write_spec(tmp_path, "constant", "request.op != 'root' and request.op == self.reserved")
+    assert not list_inspections(declare(spec()))
+    assert [each.use for each in list_inspections(declare(spec(reserved="admin")))] == [Use.COMPARES]
+
+
+def test_other_strings_are_sent_if_the_handler_names_the_first_letters(tmp_path):
+    spec = write_spec(tmp_path, "letters", "request.op not in ('a', 'b')")
+    assert check_model(spec(), deadlock=False, engine="python").violated
 
 
 @pytest.mark.parametrize("case", UNCOMPILED)
@@ -107,4 +172,4 @@ def test_code_that_only_compares_strings_is_not_reported(case, tmp_path):
 
 
 def test_a_literal_type_ends_the_warning(tmp_path):
-    assert not list_warnings(tmp_path, "literal", INSPECTIONS["slice"], "Literal['add', 'drain']")
+    assert not list_warnings(tmp_path, "literal", INSPECTIONS["slice"], kind="Literal['add', 'drain']")

@@ -288,7 +288,7 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
             if kind is str:
                 text += ". If the field holds one of a few commands, list them with `Literal`."
             yield note("model/sampled-request", text, source.at_field(record, name))
-        if kind is str:
+        elif kind is str:
             text_fields.append(f"{record.__name__}.{name}")
     if text_fields:
         yield from _check_unsent_strings(cls, text_fields[0])
