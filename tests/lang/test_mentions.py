@@ -311,7 +311,7 @@ def test_choosing_the_number_of_strings_does_not_silence_the_warning():
         strings: int = 2
 
     result = check_model(Store(), deadlock=False, engine="python")
-    (warning,) = (each for each in result.warnings if "never send" in each)
+    (warning,) = (each for each in result.warnings if "the handlers use" in each)
     line = re.match(
         r"the handlers use 'drop' \(.*test_mentions.py:(\d+)\), which clients never send", warning
     )
