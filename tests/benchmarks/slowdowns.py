@@ -16,7 +16,7 @@ from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.page import ROOT
 from tests.benchmarks.table import head, row
 
-RELEASED = "73e5682e"
+RELEASED = "a6988bcc"
 PACKAGES = ("checker", "specs", "impl")
 
 TOLERANCE = 1.25
