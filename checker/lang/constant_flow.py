@@ -57,7 +57,7 @@ class Scope:
     ) -> None:
         self.tree = tree
         self._names = read_names(function)
-        self._owners = [*nodes, *filter(is_spec_module, _list_values(self._names, tree))]
+        self._owners = [*nodes, *filter(is_spec_module, list_named_values(function, self._names))]
         self._classes, self._assigned = classes, assigned
         code = function.__code__
         self._parameters = [name for name in code.co_varnames[: code.co_argcount] if name not in _RECEIVERS]
@@ -136,15 +136,11 @@ def read_names(function: FunctionType) -> dict[str, list[Any]]:
     return names
 
 
-def list_named_values(function: FunctionType) -> list[Any]:
-    """Return the constants that a function names, and the attributes that it names in the spec's modules."""
+def list_named_values(function: FunctionType, names: Mapping[str, Sequence[Any]]) -> list[Any]:
+    """Return the constants in a function's `read_names`, and the attributes that it names in the spec's modules."""
     tree = source.code_node(function.__code__)
-    return _list_values(read_names(function), tree) if tree else []
-
-
-def _list_values(names: Mapping[str, Sequence[Any]], tree: ast.AST) -> list[Any]:
     values = [value for meanings in names.values() for value in meanings]
-    attributes = [node.attr for node in source.nodes_in(tree, ast.Attribute)]
+    attributes = [node.attr for node in source.nodes_in(tree, ast.Attribute)] if tree else []
     modules = set()
     for value in values:  # the list grows
         if is_spec_module(value) and value not in modules:

@@ -9,7 +9,7 @@ from inspect import isclass, isfunction
 from typing import Any
 
 from checker.lang import source
-from checker.lang.constant_flow import Scope, build_scopes, list_members, list_named_values
+from checker.lang.constant_flow import Scope, build_scopes, list_members, list_named_values, read_names
 from checker.lang.held_values import list_all_held
 from checker.lang.hints import field_hints
 from checker.lang.node_class import BaseNode, Role, handled_types
@@ -56,7 +56,11 @@ def _list_definitions(classes: Iterable[type[Any]]) -> list[Any]:
     owners = [base for cls in classes for base in cls.__mro__ if base not in Role.__mro__]
     definitions: list[Any] = [*dict.fromkeys(owners)]
     for item in definitions:  # the list grows
-        named = [*vars(item).values(), *item.__bases__] if isclass(item) else list_named_values(item)
+        named = (
+            [*vars(item).values(), *item.__bases__]
+            if isclass(item)
+            else list_named_values(item, read_names(item))
+        )
         for value in list_all_held(named):
             part = value if isfunction(value) or isclass(value) else type(value)
             is_own = part.__module__ == item.__module__ or is_spec_module(sys.modules.get(part.__module__))

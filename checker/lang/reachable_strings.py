@@ -72,8 +72,9 @@ def find_reachable_strings(classes: Sequence[type[BaseNode]]) -> dict[str, Locat
             parts += *get_args(value), *filter(isfunction, fields)  # a library's descriptor holds a method
         elif isfunction(value):
             pending += _list_literals(value, choices, uses, is_method=value in methods)
-            names = [(name, each) for name, meanings in read_names(value).items() for each in meanings]
-            parts, at = [*parts, *list_named_values(value)], source.at_function(value) or at
+            meanings = read_names(value)
+            names = [(name, each) for name in meanings for each in meanings[name]]
+            parts, at = [*parts, *list_named_values(value, meanings)], source.at_function(value) or at
         elif isclass(value):
             parts, at = _list_class_parts(value, choices), source.at_class(value) or at
         else:
