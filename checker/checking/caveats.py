@@ -24,7 +24,7 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import has_blocking_process
 from checker.frontend.user_code import list_roots
 from checker.lang import source
-from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED
+from checker.lang.bounds import MENTIONED, SAMPLED
 from checker.lang.model import Model
 from checker.lang.wrappers import as_written
 from checker.library.discovery import is_broken
@@ -75,9 +75,9 @@ def _warn_of_inspected_strings(declaration: Declaration) -> Iterator[Diagnostic]
     fields = [
         f"`{record.__name__}.{name}`" for record, name, kind in getattr(model, SAMPLED, ()) if kind is str
     ]
-    if not fields or getattr(model, SAMPLE_CONSTANTS[str]) == 0:  # then no string stands for others
+    if not fields:
         return
-    from checker.compiler.opaque_strings import Use, list_inspections  # most models never need this import
+    from checker.checking.opaque_strings import Use, list_inspections  # most models never need this import
 
     # More strings are more of the same, like more nodes, unless they have to be ordered around a constant.
     has_constants = any(isinstance(each, str) for each in getattr(model, MENTIONED))

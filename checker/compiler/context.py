@@ -51,6 +51,7 @@ from checker.lang.plain import python_class
 from checker.lang.types import (
     NOTHING,
     BoolType,
+    EnumType,
     FiniteType,
     IntType,
     NoneType,
@@ -181,7 +182,10 @@ class Context:
         """
         if mismatch := find_mismatch(value.type, expected):
             raise flavour_error(mismatch[0], at, mismatch[1])
-        coerced = build.try_coerce(value, expected) or self.cast(value, scope, expected)
+        if coerced := build.try_coerce(value, expected):
+            return coerced
+        self.unit.comparisons.append((at, value.type, expected))
+        coerced = self.cast(value, scope, expected)
         if coerced is None and not self.unit.guessed:
             raise type_mismatch(value.type, expected, at)
         if coerced is None:
@@ -316,6 +320,8 @@ class Context:
     def truthiness(self, value: Expr, scope: Scope, node: ast.expr) -> Expr:
         """Build the truthiness test of a compiled value, following Python's rules."""
         require_flavour(value.type, self.at(node), *REITERABLE)
+        if isinstance(value.type, EnumType):
+            self.unit.operands.append(("read", self.at(node), value.type))
         test = build.truthiness(value, self.at(node))
         if test is not None:
             return test

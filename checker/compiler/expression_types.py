@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from checker.compiler.compile_model import ModelCompiler
@@ -18,8 +19,8 @@ from checker.lang.types import BoolType, EnumType, FiniteType, IntType, MapType,
 class ExpressionTypes:
     """Compiles a model, and keeps every type that each expression had.
 
-    The types say nothing about calls from the methods that did not compile, which `refused` lists, and `error`
-    says why. `functions` are those that the compiler reached. Raises SpecError if a class of the state cannot be compiled.
+    The types say nothing about calls from the methods that did not compile, which `refused` lists. `functions` are
+    those that the compiler reached. Raises SpecError if a class of the state cannot be compiled.
     """
 
     def __init__(self, declaration: Declaration) -> None:
@@ -27,11 +28,8 @@ class ExpressionTypes:
         self._types: dict[tuple[object, ...], list[FiniteType]] = {}
         self._tracks_order = declaration.plain
         compiler = ModelCompiler(declaration)
-        self.error: SpecError | None = None
-        try:
+        with suppress(SpecError):
             compiler.program(None)
-        except SpecError as error:
-            self.error = error
         self.functions = compiler.unit.functions_read()
         # CPython lets a field hold a value of another type until the step ends.
         self._tracks_identities = not _has_identities(*compiler.unit.misfits)
@@ -46,10 +44,6 @@ class ExpressionTypes:
     def covers(self, file: str, node: ast.expr) -> bool:
         """True if an expression was compiled."""
         return _position(file, node) in self._types
-
-    def list_types(self, file: str, node: ast.expr) -> list[FiniteType]:
-        """Return the types that an expression had, with unions split."""
-        return self._types.get(_position(file, node), [])
 
     def is_scalar(self, file: str, node: ast.expr) -> bool:
         """True if an expression is known to be a number, a string, a bool, None or a member of an Enum."""

@@ -11,7 +11,7 @@ from attrs import evolve
 
 from checker.compiler import build, dicts
 from checker.compiler.builtins import compile_as_set
-from checker.compiler.comparisons import build_equality
+from checker.compiler.comparisons import build_equality, unify_operands
 from checker.compiler.context import Context
 from checker.compiler.errors import order_error, subset_error, unknown_method
 from checker.compiler.flavours import (
@@ -262,8 +262,7 @@ def _subset_test(*, reverse: bool) -> Method:
     def handler(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
         check_arguments(ctx, node, 1, 1)
         other = compile_as_set(ctx, node.args[0], scope, None, node.args[0])
-        type_ = ctx.join([owner.type, other.type], ctx.at(node))
-        left, right = build.coerce(owner, type_), build.coerce(other, type_)
+        left, right = unify_operands(ctx, owner, other, node)
         if reverse:
             left, right = right, left
         return Subset(left, right, False, type=BOOL, at=ctx.at(node))

@@ -56,7 +56,7 @@ def sort_key(ctx: Context, value: Expr, node: Any) -> tuple[Expr | None, bool]:
         return ctx.as_integer(value, Scope({}), node), True
     if isinstance(type_, EnumType) and is_string(type_):
         ranks = {text: rank for rank, text in enumerate(sorted(member.value for member in type_.cls))}
-        return tabulate(ctx, [value], ranks.__getitem__, node), True
+        return tabulate(ctx, [value], ranks.__getitem__, node, "order"), True
     if isinstance(type_, TupleType):
         parts = [build.tuple_item(value, index) for index in range(len(type_.items))]
     elif isinstance(type_, RecordType) and _is_ordered_record(type_):

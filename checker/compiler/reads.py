@@ -100,6 +100,7 @@ def _subscript(ctx: Context, value: Expr, key: Expr, scope: Scope, node: Any) ->
 
 def convert_key(ctx: Context, key: Expr, type_: FiniteType, scope: Scope, node: Any) -> Expr:
     """Convert the key in `m[key]` to the key type of the map, which fails at run time if it does not fit."""
+    ctx.unit.comparisons.append((ctx.at(node), key.type, type_))
     converted = build.try_coerce(key, type_) or ctx.cast(key, scope, type_)
     if converted is None:
         raise type_mismatch(key.type, type_, ctx.at(node))

@@ -23,6 +23,7 @@ from checker.compiler.errors import impurity_error, subset_error, unknown_method
 from checker.compiler.ir.nodes import BOOL, Equal, Expr, Literal, Stuck
 from checker.compiler.ir.typing import is_string, join_all, options
 from checker.compiler.scope import Scope
+from checker.compiler.unit import Operation
 from checker.frontend.compile_time import is_pure
 from checker.lang.owners import is_user_class
 from checker.lang.plain import is_text, text_class
@@ -45,9 +46,12 @@ BYTES_METHODS = frozenset({"decode"})
 """The methods of `bytes` that can be compiled."""
 
 
-def tabulate(ctx: Context, operands: Sequence[Expr], function: Callable[..., Any], node: Any) -> Expr:
+def tabulate(
+    ctx: Context, operands: Sequence[Expr], function: Callable[..., Any], node: Any, kind: Operation = "read"
+) -> Expr:
     """Build `function(*operands)` for a pure Python function of scalars. It is stuck where the function raises."""
     at = ctx.at(node)
+    ctx.unit.operands += ((kind, at, operand.type) for operand in operands)
     candidates = [_candidates(ctx, operand, node) for operand in operands]
     if prod(map(len, candidates)) > MAX_CASES:
         raise subset_error(

@@ -1,6 +1,7 @@
 """Caches an analysis for each model class.
 
-Invariant: a cached analysis does not depend on the values of constants.
+Invariant: a cached analysis does not depend on the values of constants. One that does can cache an empty dict here,
+and key its results by what it reads.
 """
 
 from __future__ import annotations

@@ -40,7 +40,7 @@ from checker.lang.errors import SpecError
 from checker.lang.extensions import RecordSubstitutions, calling_class, extended_types, substitutions_for
 from checker.lang.former_names import LIBRARY, link_names
 from checker.lang.freezing import thaw
-from checker.lang.guesses import guesses_for
+from checker.lang.guesses import Guesses, guesses_for
 from checker.lang.hints import Place, all_type_arguments, evaluate_hint, sort_sizes, substitute
 from checker.lang.introspection import own_annotations
 from checker.lang.records import require_frozen_model
@@ -472,12 +472,13 @@ def constants_of(model: Universe) -> dict[str, Any]:
     return {a.name: getattr(model, a.name) for a in attrs.fields(cast(Any, cls))}
 
 
-def resolver(model: Universe) -> Resolver:
+def resolver(model: Universe, guesses: Guesses | None = None) -> Resolver:
     """Create the resolver that converts annotations to finite types under this model's constants."""
     constants = constants_of(model)
     cls = type(model)
     sizes: dict[type[Sort], int] = sort_sizes(cls, constants)
-    return Resolver(cls.__name__, constants, sizes, RecordSubstitutions(cls), guesses_for(cls, constants))
+    guesses = guesses or guesses_for(cls, constants)
+    return Resolver(cls.__name__, constants, sizes, RecordSubstitutions(cls), guesses)
 
 
 def identify(cls: type[Any]) -> str:

@@ -323,9 +323,10 @@ class Resolver:
         return self.guesses.integers(use.seen, is_key=use.is_key)
 
     def _text(self, use: _Use) -> EnumType:
+        markers = self.guesses.markers if self.guesses else ()
         if use.sampled and use.enumerated:
             others = [letter for letter in ascii_lowercase if letter not in self._meanings.strings]
-            letters = others[: self._constants[SAMPLE_CONSTANTS[str]]]
+            letters = markers or others[: self._constants[SAMPLE_CONSTANTS[str]]]
             return EnumType(text_class([*letters, *self._meanings.strings]))
         if use.seen is None:
             raise _unbounded_error(
@@ -333,7 +334,7 @@ class Resolver:
             )
         strings = use.seen.strings
         guess = Guess.OPEN if len(strings) < MAX_STRINGS else Guess.CAPPED
-        return EnumType(text_class(strings or [""]), guess)
+        return EnumType(text_class([*strings, *markers] or [""]), guess)
 
     def _literal(self, values: tuple[Any, ...], use: _Use) -> FiniteType:
         options: list[FiniteType] = []

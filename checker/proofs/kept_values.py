@@ -2,15 +2,16 @@
 
 It also warns if the proof assumes that a float does not overflow.
 
-A proof covers all strings only if the code treats them alike: it may copy them and test them for equality.
+The strings of a proof stand for all others only if the code treats them alike: it may copy them and test them for
+equality. Their number remains a bound, which the result shows.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from checker.checking.opaque_strings import list_inspections
 from checker.checking.plan.larger_instances import list_search_bounds
-from checker.compiler.opaque_strings import list_inspections
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place
 from checker.frontend.lowering.lowered import lowering_of

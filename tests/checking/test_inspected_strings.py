@@ -5,22 +5,26 @@ import linecache
 import pytest
 
 from checker.api import check_model
-from checker.compiler.opaque_strings import Use, list_inspections
+from checker.checking.opaque_strings import Use, list_inspections
 from checker.engine.declare import declare
 from checker.library.discovery import find
 from checker.result.diagnostics import WarningCode
 
 SPEC = """
+import builtins
+import logging
 import os
 from html import escape
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from quorate import BaseNode, Constant, System, SystemState, always, frozen, on_request
+from quorate import BaseNode, Constant, Model, System, SystemState
+from quorate import action, always, frozen, initial, on_request, refines, temporal
 
 DRAIN = "drain"
+PRIVILEGES = {{"root": True}}
 
-size = len
+size, top, copy = len, max, replace
 
 is_long = lambda text: len(text) > 5
 
@@ -32,6 +36,10 @@ class Command:
     op: {kind}
 
 ROOT = Command("root")
+
+@dataclass(frozen=True)
+class Owner:
+    name: str = "root"
 
 class Server(BaseNode):
     is_careless: Constant[bool] = False
@@ -51,6 +59,20 @@ class Server(BaseNode):
     def drain(self) -> None: ...
 
 @frozen
+class Flag:
+    is_set: bool
+
+@frozen
+class Unset(Model[Flag]):
+    @initial
+    def start(self) -> Flag:
+        return Flag(False)
+
+    @action
+    def keep(self, s: Flag) -> Flag:
+        return s
+
+@frozen
 class Store(System[Server]):
     nodes: int = 1
     strings: int = 2
@@ -58,6 +80,8 @@ class Store(System[Server]):
     @always
     def is_intact(self, w: SystemState[Server]) -> bool:
         return not any(node.is_damaged or {property} for node in w.nodes.values())
+
+    {member}
 
     def is_root(self, command: Command | None) -> bool:
         match command:
@@ -80,6 +104,10 @@ INSPECTIONS = {
     "argument_of_method": "request.op != DRAIN and DRAIN.startswith(request.op)",
     "substring": "request.op != '0123' and request.op in '0123'",
     "alias": "size(request.op) > 5",
+    "dotted_name": "builtins.len(request.op) > 5",
+    "passed_as_function": "max(map(len, [request.op])) > 5",
+    "truth_value": "not any([request.op])",
+    "default_for_an_empty_field": "len(next(iter(self.seen), 'x')) > 5",
     "order_around_constant": "request.op != DRAIN and max(request.op, DRAIN) != DRAIN",
     "computed_field": "request == Command(DRAIN.upper())",
     "unreachable_with_these_constants": "self.is_careless and len(request.op) > 5",
@@ -92,6 +120,18 @@ PROPERTIES = {
     "order": "node.last is not None and max(node.last.op, 'm') != node.last.op and False",
     "field_that_is_still_empty": "'root' in node.seen",
     "display": "node.last is not None and node.last.op in ('root', 'admin')",
+    "alias_of_copy": "node.last is not None and node.last == copy(node.last, op='root')",
+    "alias_of_order": "node.last is not None and top(node.last.op, 'm') == node.last.op",
+    "default_of_a_field": "node.last is not None and Owner(node.last.op) == Owner()",
+    "letter": "node.last is not None and node.last.op == 'm'",
+    "the_samples_themselves": "node.last is not None and node.last.op not in ('a', 'b')",
+    "keys": "'root' in node.roles.keys()",
+    "generator": "'root' in (each for each in node.seen)",
+    "set_of_both": "node.last is not None and sum(1 for _ in {node.last.op, 'root'}) == 1",
+    "subset": "frozenset({'root'}).issubset(node.seen)",
+    "second_argument": "node.seen.difference(set(), {'root'}) != node.seen",
+    "literal_in_another_position": "('put', 'put') in node.log",
+    "bound_method": "any(map(PRIVILEGES.get, node.seen))",
 }
 
 UNCOMPILED = {
@@ -108,13 +148,14 @@ HARMLESS = {
     "records_with_a_literal": "('put', request.op) in self.log",
     "member": "request.op in self.seen",
     "key": "self.roles.get(request.op) == 'leader'",
+    "log_message": "False; logging.info(f'serving {request.op}')",
 }
 
 
-def write_spec(folder, case, test="False", prop="False", kind="str"):
+def write_spec(folder, case, test="False", prop="False", kind="str", member=""):
     spec = folder / f"inspected_{case}.py"
-    spec.write_text(SPEC.format(kind=kind, test=test, property=prop))
-    return find(str(spec))
+    spec.write_text(SPEC.format(kind=kind, test=test, property=prop, member=member))
+    return find(f"{spec}:Store")
 
 
 def list_warnings(*args, **kwargs):
@@ -140,7 +181,30 @@ def test_a_property_that_compares_with_an_unsent_string_is_reported(case, tmp_pa
 
 def test_a_pattern_with_an_unsent_string_is_reported(tmp_path):
     (warning,) = list_warnings(tmp_path, "pattern", prop="self.is_root(node.last)")
-    assert "match command" in linecache.getline(warning.at.file, warning.at.line)
+    assert 'case Command(op="root")' in linecache.getline(warning.at.file, warning.at.line)
+
+
+def test_a_predicate_of_a_temporal_property_is_analysed(tmp_path):
+    member = "@temporal\n    def holds(self): return always(lambda w: all(%s for n in w.nodes.values()))"
+    assert not list_warnings(tmp_path, "harmless_formula", member=member % "n.role == 'follower'")
+    (warning,) = list_warnings(tmp_path, "formula", member=member % "n.last != ROOT")
+    assert "n.last != ROOT" in linecache.getline(warning.at.file, warning.at.line)
+
+
+def test_a_refinement_mapping_is_reported_because_it_cannot_be_analysed(tmp_path):
+    member = (
+        "@refines(Unset)\n    def flag(self, w: SystemState[Server]) -> Flag: return Flag(len(w.nodes) > 1)"
+    )
+    (warning,) = list_warnings(tmp_path, "refinement", member=member)
+    assert "cannot tell" in warning
+
+
+def test_a_check_without_sample_strings_is_reported(tmp_path):
+    spec = write_spec(tmp_path, "no_samples", "request.op != DRAIN")
+    result = check_model(spec(strings=0), deadlock=False, engine="python")
+    assert not result.violated
+    assert any(each.code is WarningCode.INSPECTED_STRING and "strings=0" in each for each in result.warnings)
+    assert check_model(spec(strings=1), deadlock=False, engine="python").violated
 
 
 def test_a_function_of_a_library_is_analysed(tmp_path):
@@ -151,7 +215,7 @@ def test_a_function_of_a_library_is_analysed(tmp_path):
 def test_a_change_of_a_string_constant_is_analysed_again(tmp_path):
     spec = write_spec(tmp_path, "constant", "request.op != 'root' and request.op == self.reserved")
     assert not list_inspections(declare(spec()))
-    assert [each.use for each in list_inspections(declare(spec(reserved="admin")))] == [Use.COMPARES]
+    assert [each.use for each in list_inspections(declare(spec(reserved="admin")))] == [Use.MIXES]
 
 
 def test_other_strings_are_sent_if_the_handler_names_the_first_letters(tmp_path):
