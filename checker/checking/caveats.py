@@ -85,7 +85,7 @@ def _warn_of_inspected_strings(declaration: Declaration) -> Iterator[Diagnostic]
     if found := next((x for x in list_inspections(declaration) if x.use not in within_bounds), None):
         code = f"the code at {format_place(found.at)}" if found.at else "the model"
         text = (
-            f"{code} {found.use.value}. Clients send only a few strings as {' and '.join(fields)}, "
+            f"{code} {found.description}. Clients send only a few strings as {' and '.join(fields)}, "
             "and others may behave differently. List what clients send with `Literal`."
         )
         yield Diagnostic(WarningCode.INSPECTED_STRING, text, found.at)

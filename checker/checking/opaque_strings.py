@@ -3,26 +3,31 @@
 A few strings stand for all others if the code only copies them, and compares them with each other or with strings that
 clients send too. Every other use counts, and so does any code that the compiler refuses, such as reflection.
 
-The analysis replaces the sample strings by a marker in the type of every `str`, and compiles the model. Types flow as
-values do, so whatever may hold a client's string has the marker in its type. The IR can only test strings for equality,
-so the compiler has to translate every other operation itself. It records the types of their operands, and of both
-sides of each comparison, however the source spells them.
+The analysis replaces the sample strings by a marker in the model's types, and compiles it. Types flow as values do, so
+whatever may hold a client's string has the marker in its type, unless a value is stored where it may not fit. That is
+reported too. The IR can only test strings for equality, so the compiler has to translate every other operation itself.
+It records the types of their operands, and of both sides of each comparison, however the source spells them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from copy import deepcopy
 from enum import Enum
 from itertools import product
 from string import ascii_lowercase
+from typing import Any
 
 from attrs import evolve, frozen
 
 from checker.compiler.compile_model import ModelCompiler
+from checker.compiler.dicts import key_and_value_types
 from checker.compiler.flavours import DICT, flavour
-from checker.compiler.ir.typing import is_string, options, strings_of
+from checker.compiler.functions import Callee, call_values
+from checker.compiler.ir.nodes import Local
+from checker.compiler.ir.typing import is_named_tuple, is_string, is_subtype, options, strings_of
+from checker.compiler.scope import SELF
 from checker.compiler.unit import Unit
-from checker.engine.temporal.alphabet import Letters
 from checker.engine.temporal.check import liveness_of
 from checker.frontend.declared import Declaration
 from checker.frontend.per_class import once_per_class
@@ -30,19 +35,13 @@ from checker.frontend.reader import declare_written
 from checker.lang import source
 from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS
 from checker.lang.errors import Location, SpecError
+from checker.lang.goals import list_goals, takes_model
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.owners import Owner, is_spec_file, owner_of
+from checker.lang.plain import is_text
+from checker.lang.resolve import shape_of
 from checker.lang.type_parts import all_parts, direct_parts
-from checker.lang.types import (
-    BagType,
-    EnumType,
-    FiniteType,
-    MapType,
-    RecordType,
-    SeqType,
-    SetType,
-    TupleType,
-)
+from checker.lang.types import BagType, EnumType, FiniteType, MapType, SeqType, SetType
 
 _MARKER = "\0client"
 
@@ -51,29 +50,57 @@ class Use(Enum):
     """What code does with a client's string. Each value completes a sentence about that code."""
 
     READS = "depends on the characters of a string"
-    MIXES = "may compare a client's string with a constant that clients may never send"
+    MIXES = "may compare a client's string with {}, which clients may never send"
     COUNTS = "counts different strings"
     ORDERS = "depends on the order of strings"
+    MISFITS = "stores a value that may not fit the type of its field, so Quorate cannot tell what happens to a string"
     UNKNOWN = "is outside the compiled subset, so Quorate cannot tell what it does with a string"
-    UNTRIED = "has strings=0, so it is checked only with the strings that its handlers name"
+    UNTRIED = (
+        "is checked only with the strings that its handlers name, because strings=0 or they name every letter"
+    )
+
+
+_USES = {"read": Use.READS, "order": Use.ORDERS, "count": Use.COUNTS}
 
 
 @frozen
 class Inspection:
-    """A place where other strings may behave differently."""
+    """A place where other strings may behave differently. `constant` is a string that they are compared with."""
 
     use: Use
     at: Location | None
+    constant: str = ""
+
+    @property
+    def description(self) -> str:
+        """The end of a sentence about the code."""
+        return self.use.value.format(repr(self.constant))
 
 
 def list_inspections(declaration: Declaration) -> tuple[Inspection, ...]:
     """Return the places that may do more with a client's string than to copy or compare it, the spec's own first."""
-    if getattr(declaration.model, SAMPLE_CONSTANTS[str]) < 1:
+    model = declaration.model
+    named = {each for each in getattr(model, MENTIONED) if isinstance(each, str)}
+    if getattr(model, SAMPLE_CONSTANTS[str]) < 1 or named.issuperset(ascii_lowercase):
         return (Inspection(Use.UNTRIED, None),)
-    key, known = _summarise(declaration), _make_cache(declaration)
+    marking = _Marking(declaration, named)
+    key, known = _summarise(declaration, marking), _make_cache(declaration)
     if key not in known:
-        known[key] = tuple(sorted(dict.fromkeys(_search(declaration)), key=_rank))
+        known[key] = tuple(sorted(dict.fromkeys(_search(declaration, marking)), key=_rank))
     return known[key]
+
+
+class _Marking:
+    """Replaces the samples in the type of a `str` by the marker. `sent` has the marker and the handlers' constants."""
+
+    def __init__(self, declaration: Declaration, named: set[str]) -> None:
+        self.sent = {_MARKER, *named}
+        self._samples = set(ascii_lowercase) - named - _collect_strings(x.type for x in declaration.constants)
+
+    def __call__(self, strings: set[str]) -> set[str]:
+        """Mark every type but that of a field such as a status, which has held only constants, not all of them sent."""
+        others = strings - self._samples - self.sent
+        return strings if others and strings.isdisjoint(self._samples) else others | self.sent
 
 
 @once_per_class
@@ -82,111 +109,153 @@ def _make_cache(declaration: Declaration) -> dict[Hashable, tuple[Inspection, ..
     return {}
 
 
-def _summarise(declaration: Declaration) -> Hashable:
-    """Return all that the analysis takes from an instance. No branch is compiled that a guessed type rules out."""
-    samples = _list_samples(declaration)
-    stored = (strings_of(kind) - samples for kind in _list_string_types([declaration.state]))
-    given = map(strings_of, _list_string_types(each.type for each in declaration.constants))
-    return tuple(map(frozenset, (*stored, *given)))
+def _summarise(declaration: Declaration, marking: _Marking) -> Hashable:
+    """Return what decides which code is compiled, and with which types. Sizes and bounds do not."""
 
+    def outline(kind: FiniteType, rewrite: Callable[[set[str]], set[str]]) -> Hashable:
+        if isinstance(kind, EnumType) and is_text(kind):
+            return frozenset(rewrite(strings_of(kind)))
+        return shape_of(kind), *(outline(part, rewrite) for part in direct_parts(kind))
 
-def _list_samples(declaration: Declaration) -> frozenset[str]:
-    """Return the strings that may stand for all others, in this instance or in a larger one."""
-    return frozenset(ascii_lowercase).difference(getattr(declaration.model, MENTIONED))
+    constants = (outline(each.type, set) for each in declaration.constants)
+    steps = (each.name for each in (*declaration.initial, *declaration.actions))
+    properties = (each.name for each in declaration.properties)
+    formulas = (
+        repr(declaration.model) if declaration.temporal else None
+    )  # CPython builds them from the constants
+    return outline(declaration.state, marking), *constants, *steps, *properties, formulas
 
 
 def _rank(inspection: Inspection) -> tuple[bool, bool]:
     """Put first what helps most: a known use at the user's own line."""
     is_own = inspection.at is not None and is_spec_file(inspection.at.file)
-    return inspection.use is Use.UNKNOWN, not is_own
+    return inspection.use in (Use.MISFITS, Use.UNKNOWN), not is_own
 
 
-def _search(declaration: Declaration) -> Iterator[Inspection]:
-    unit = None
+def _search(declaration: Declaration, marking: _Marking) -> Iterator[Inspection]:
+    compiler = None
     try:
-        marked = _declare_marked(declaration)
-        compiler = ModelCompiler(marked)
-        unit = compiler.unit
-        compiler.program(_collect_letters(marked))
+        compiler = ModelCompiler(_declare_marked(declaration, marking))
+        liveness = liveness_of(compiler.declaration, compiler.declaration.temporal, symmetry=False)
+        compiler.program(liveness.letters if liveness else None)
+        _compile_goals(compiler)
     except SpecError as error:
         yield Inspection(Use.UNKNOWN, error.problem.at)
     except Outgrown:  # only the marked types have, so the check need not restart
         yield Inspection(Use.UNKNOWN, None)
-    if unit is not None:
-        for each in _list_uses(unit, {_MARKER, *getattr(declaration.model, MENTIONED)}):
-            is_ours = each.at is not None and owner_of(each.at.file) is Owner.QUORATE
-            yield Inspection(each.use, None) if is_ours else each  # a line of Quorate would not help
+    if compiler is not None:
+        for analyse in (_list_operations, _list_comparisons, _list_misfits):
+            yield from analyse(compiler.unit, marking.sent)
     for refinement in declaration.refinements:  # a mapping from plain types is never compiled
         yield Inspection(Use.UNKNOWN, source.at_function(refinement.function))
 
 
-def _declare_marked(declaration: Declaration) -> Declaration:
-    """Declare the model again, with the marker in every `str` except its constants, which clients cannot change."""
-    guesses = declaration.adapter.table if declaration.adapter else Guesses()
-    marked = declare_written(declaration.model, guesses.with_marker(_MARKER, _list_samples(declaration)))
+def _declare_marked(declaration: Declaration, marking: _Marking) -> Declaration:
+    """Declare the model again with marked types, except for its constants, which clients cannot change."""
+    guesses = deepcopy(declaration.adapter.table) if declaration.adapter else Guesses()
+    guesses.rewrite_strings = marking
+    marked = declare_written(declaration.model, guesses)
     return evolve(marked, constants=declaration.constants).without_lemmas()
 
 
-def _collect_letters(declaration: Declaration) -> Letters | None:
-    liveness = liveness_of(declaration, declaration.temporal, symmetry=False)
-    return liveness.letters if liveness else None
+def _compile_goals(compiler: ModelCompiler) -> None:
+    """Compile the functions of goals, which otherwise run only in CPython."""
+    world: dict[str, Any] = dict(compiler.state.fields)
+    nodes, whole = world["nodes"], compiler.state
+    parameters = {
+        "answers": [world["replies"].item],
+        "grows": [whole],
+        "converges": [nodes.value],
+        "reaches": [whole, SetType(nodes.key)],
+    }
+    goals = list_goals(type(compiler.declaration.model)).values()
+    functions = [(goal.function, parameters[goal.kind]) for goal in goals]
+    for function, kinds in (*functions, *((goal.connected, parameters["reaches"]) for goal in goals)):
+        if callable(function):
+            ctx, _ = compiler.begin_method(function, whole)
+            model = [SELF] if takes_model(function) else []
+            arguments = [Local(ctx.names.fresh("argument"), type=kind) for kind in kinds]
+            call_values(ctx, Callee(ctx.source), [*model, *arguments])
 
 
-def _list_uses(unit: Unit, sent: set[str]) -> Iterator[Inspection]:
-    """Read the uses off a compiled model. `sent` has the marker, and the constants that clients send."""
-    for operation, at, kind in unit.operands:
-        if operation == "count":
-            if _MARKER in _collect_strings(_list_keys(kind)):
-                yield Inspection(Use.COUNTS, at)
-        elif _MARKER in (strings := _collect_strings([kind])):
-            order = Use.ORDERS if strings <= sent else Use.MIXES
-            yield Inspection(Use.READS if operation == "read" else order, at)
-    # A set or a dict compares its keys with each other. Those of the environment count where the spec reads them.
-    keyed = (
-        (source.at_node(file, node), key, key)
-        for file, node, kind in unit.expression_types
-        if owner_of(file) is not Owner.QUORATE
-        for key in _list_keys(kind)
-    )
-    mixes: dict[tuple[int, int], bool] = {}
-    for place, left, right in (*unit.comparisons, *keyed):
-        if (pair := (id(left), id(right))) not in mixes:
-            mixes[pair] = any(_MARKER in each and not each <= sent for each in _list_meetings(left, right))
-        if mixes[pair]:
-            yield Inspection(Use.MIXES, place)
+def _is_ours(file: str) -> bool:
+    """True for Quorate's own code, which treats all strings alike."""
+    return owner_of(file) is Owner.QUORATE or source.is_generated(file)
 
 
-def _list_meetings(left: FiniteType, right: FiniteType) -> Iterator[set[str]]:
-    """Yield the strings that can meet at each position when values of two types are compared."""
+def _list_operations(unit: Unit, sent: set[str]) -> Iterator[Inspection]:
+    for file, node, operation, kind in unit.operands:
+        strings = _collect_strings(filter(is_string, _list_keys(kind)) if operation == "count" else [kind])
+        if _MARKER in strings and not _is_ours(file):
+            unsent = strings - sent if operation == "order" else set()
+            use = Use.MIXES if unsent else _USES[operation]
+            yield Inspection(use, source.at_node(file, node), min(unsent, default=""))
+
+
+def _list_comparisons(unit: Unit, sent: set[str]) -> Iterator[Inspection]:
+    # A set or a dict compares its keys with each other.
+    keyed = ((file, node, key, key) for file, node, kind in unit.expression_types for key in _list_keys(kind))
+    unsent: dict[tuple[int, int], set[str]] = {}
+    for file, node, left, right in (*unit.comparisons, *keyed):
+        if (pair := (id(left), id(right))) not in unsent:
+            unsent[pair] = _collect_met(left, right) - sent
+        if unsent[pair] and not _is_ours(file):
+            yield Inspection(Use.MIXES, source.at_node(file, node), min(unsent[pair]))
+
+
+def _list_misfits(unit: Unit, sent: set[str]) -> Iterator[Inspection]:
+    """Compiled code stops at a value that does not fit its field, but CPython goes on until the step ends."""
+    for at, given, expected in unit.casts:
+        if not _fits(given, expected) and not (at and _is_ours(at.file)):
+            unsent = _collect_met(given, expected) - sent - _collect_strings([expected])
+            yield Inspection(Use.MIXES, at, min(unsent)) if unsent else Inspection(Use.MISFITS, at)
+
+
+def _collect_met(left: FiniteType, right: FiniteType) -> set[str]:
+    """Return the strings that a client's can meet when values of two types are compared."""
+    met: set[str] = set()
     for first, second in product(options(left), options(right)):
-        parts = direct_parts(first), direct_parts(second)
-        pairs: Iterable[tuple[FiniteType, FiniteType]] = product(*parts)
-        match first, second:
-            case EnumType(), EnumType() if is_string(first) and is_string(second):
-                yield _collect_strings([first, second])
-            case RecordType(), RecordType():
-                pairs = zip(*parts, strict=True) if first.cls is second.cls else ()
-            case (TupleType(), TupleType()) | (MapType(), MapType()):
-                pairs = zip(*parts, strict=False)
-            case (MapType(), SeqType()) | (SeqType(), MapType()):  # a dict may also be a sequence of pairs
-                pairs = product(_list_string_types([first]), _list_string_types([second]))
-        for pair in pairs:
-            yield from _list_meetings(*pair)
+        if is_string(first) and is_string(second) and _MARKER in (both := _collect_strings([first, second])):
+            met |= both
+        met.update(*(_collect_met(*pair) for pair in _pair_parts(first, second) or ()))
+    return met
+
+
+def _fits(given: FiniteType, expected: FiniteType) -> bool:
+    """True if a type has all the strings and classes of another. Bounds and lengths rule out no code."""
+
+    def fits_option(first: FiniteType, second: FiniteType) -> bool:
+        is_alike = shape_of(first) == shape_of(second) or flavour(first) == flavour(second) == DICT
+        pairs = _pair_parts(first, second) if is_alike else None
+        return is_subtype(first, second) or (pairs is not None and all(_fits(*pair) for pair in pairs))
+
+    return all(any(fits_option(x, y) for y in options(expected)) for x in options(given))
+
+
+def _pair_parts(first: FiniteType, second: FiniteType) -> Iterable[tuple[FiniteType, FiniteType]] | None:
+    """Return the parts that have the same position in values of two types, or None if there are no such parts."""
+    ours, theirs = _list_parts(first), _list_parts(second)
+    classes = {None if is_named_tuple(each) else getattr(each, "cls", None) for each in (first, second)}
+    if not (ours and theirs) or len(classes) > 1:
+        return None
+    has_one_part = any(
+        isinstance(each, SeqType | SetType | BagType) and flavour(each) != DICT for each in (first, second)
+    )
+    return product(ours, theirs) if has_one_part else zip(ours, theirs, strict=False)
+
+
+def _list_parts(kind: FiniteType) -> tuple[FiniteType, ...]:
+    """Like `direct_parts`, but a dict has a key and a value even if it is stored as a sequence of pairs."""
+    return key_and_value_types(kind) if flavour(kind) == DICT else direct_parts(kind)
 
 
 def _list_keys(kind: FiniteType) -> Iterator[FiniteType]:
     """Yield the type of the members of a set or a bag, or of the keys of a mapping."""
     for option in options(kind):
-        match option:
-            case SeqType(item=TupleType(items=[key, _])) if flavour(option) == DICT:
-                yield key
-            case MapType(key=key) | SetType(item=key) | BagType(item=key):
-                yield key
-
-
-def _list_string_types(kinds: Iterable[FiniteType]) -> list[EnumType]:
-    return [part for part in all_parts(*kinds) if isinstance(part, EnumType) and is_string(part)]
+        if isinstance(option, MapType | SetType | BagType) or flavour(option) == DICT:
+            yield from _list_parts(option)[:1]
 
 
 def _collect_strings(kinds: Iterable[FiniteType]) -> set[str]:
-    return {text for part in _list_string_types(kinds) for text in strings_of(part)}
+    texts = (part for part in all_parts(*kinds) if isinstance(part, EnumType) and is_string(part))
+    return {text for part in texts for text in strings_of(part)}

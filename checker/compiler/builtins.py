@@ -229,13 +229,13 @@ def _length(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | N
         raise flavour_error(SeqType(INT, None, ITERATOR), ctx.at(node))
     if is_lazy(ctx, node.args[0], scope) and not _is_iterator(node.args[0]):
         iteration = compile_domain(ctx, node.args[0], scope)
-        ctx.unit.operands.append(("count", ctx.at(node), SetType(iteration.item.type)))
+        ctx.note_operand("count", SetType(iteration.item.type), node)
         return Aggregate("count", iteration.qualifiers, None, type=INT, at=ctx.at(node))
     value = as_tuple(ctx, ctx.downcast(ctx.expr(node.args[0], scope), scope))
     require_flavour(value.type, ctx.at(node), *REITERABLE)
     if is_string(value.type) or is_bytes(value.type):
         return strings.tabulate(ctx, [value], len, node)
-    ctx.unit.operands.append(("count", ctx.at(node), value.type))
+    ctx.note_operand("count", value.type, node)
     if containers.defines(value.type, "__len__"):
         return containers.build_length(ctx, value, node)
     if isinstance(value.type, TupleType):

@@ -141,7 +141,7 @@ def build_equality(ctx: Context, left: Expr, right: Expr, node: Any) -> Expr:
     """Build an equality test. If the types are disjoint, evaluate both sides and yield False."""
     at = ctx.at(node)
     left, right = _items_as_set(ctx, left), _items_as_set(ctx, right)
-    ctx.unit.comparisons.append((at, left.type, right.type))
+    ctx.note_comparison(left.type, right.type, node)
     are_alike_maps = isinstance(left.type, MapType) and left.type == right.type
     if flavour(left.type) == flavour(right.type) == DICT and not are_alike_maps:
         return dicts.equal(ctx, left, right, node)
@@ -290,7 +290,7 @@ def _no_order_error(left: Expr, right: Expr, at: Location) -> Exception:
 
 def unify_operands(ctx: Context, left: Expr, right: Expr, node: Any) -> tuple[Expr, Expr]:
     """Coerce two values to their least common supertype."""
-    ctx.unit.comparisons.append((ctx.at(node), left.type, right.type))
+    ctx.note_comparison(left.type, right.type, node)
     type_ = ctx.join([left.type, right.type], ctx.at(node))
     first, second = build.try_coerce(left, type_), build.try_coerce(right, type_)
     if first is None or second is None:
@@ -335,7 +335,7 @@ def build_membership(ctx: Context, value: Expr, collection: Expr, scope: Scope, 
     if type_ is None:
         raise subset_error("subset/type", f"`{collection.type}` is not a collection",
                       "`in` works on sets, sequences, bags and the keys of maps.", "Use one of these collection types.", at)  # fmt: skip
-    ctx.unit.comparisons.append((at, value.type, type_))
+    ctx.note_comparison(value.type, type_, node)
     if type_ == NOTHING:
         return ctx.share_all([value, collection], lambda _: build.FALSE)
     is_direct = is_subtype(value.type, type_) and flavour(value.type) != DICT

@@ -11,7 +11,7 @@ from checker.compiler import build
 from checker.compiler.byte_strings import freeze_bytes
 from checker.compiler.flavours import DICT, MUTABLE, PLAIN, join_flavoured
 from checker.compiler.ir.nodes import Expr, Fill, Literal, MakeRecord, MakeSet, Put, Stuck
-from checker.compiler.ir.typing import holds_identity, is_subtype, options
+from checker.compiler.ir.typing import holds_identity, options
 from checker.compiler.unit import Unit
 from checker.lang.errors import Location
 from checker.lang.introspection import is_plain_class
@@ -51,8 +51,7 @@ def build_constant(
         result = build_constant(unit, part, at, type_, identities=identities)
         if type_ is None:
             return result
-        if not is_subtype(result.type, type_):
-            unit.comparisons.append((at, result.type, type_))
+        unit.casts.append((at, result.type, type_))
         return build.cast(result, type_) or Stuck("the value does not fit its field", type=type_, at=at)
 
     def gather(items: list[Expr], flavour: str) -> SeqType:

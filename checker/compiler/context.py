@@ -44,7 +44,7 @@ from checker.compiler.ir.typing import is_subtype, join_all, options
 from checker.compiler.scope import SELF, UNKNOWN, Binding, Function, Scope
 from checker.compiler.sources import MISSING, Source
 from checker.compiler.type_table import is_hand_written
-from checker.compiler.unit import Unit
+from checker.compiler.unit import Operation, Unit
 from checker.lang.errors import MANUAL, InternalError, Location, QuorateError, SpecError
 from checker.lang.hints import Place
 from checker.lang.plain import python_class
@@ -182,10 +182,10 @@ class Context:
         """
         if mismatch := find_mismatch(value.type, expected):
             raise flavour_error(mismatch[0], at, mismatch[1])
-        if coerced := build.try_coerce(value, expected):
-            return coerced
-        self.unit.comparisons.append((at, value.type, expected))
-        coerced = self.cast(value, scope, expected)
+        coerced = build.try_coerce(value, expected)
+        if coerced is None:
+            self.unit.casts += ((at, option, expected) for option in scope.possible_options(value))
+            coerced = self.cast(value, scope, expected)
         if coerced is None and not self.unit.guessed:
             raise type_mismatch(value.type, expected, at)
         if coerced is None:
@@ -202,6 +202,14 @@ class Context:
         if isinstance(value.type, UnionType) and types and all(is_subtype(each, expected) for each in types):
             return self.split_cases(value, types, lambda option: build.coerce(option, expected))
         return build.cast(value, expected)
+
+    def note_operand(self, operation: Operation, type_: FiniteType, node: Any) -> None:
+        """Record that an operation other than a comparison is applied to values of a type."""
+        self.unit.operands.append((self.source.file, node, operation, type_))
+
+    def note_comparison(self, left: FiniteType, right: FiniteType, node: Any) -> None:
+        """Record that values of two types are compared, even if the types alone decide the result."""
+        self.unit.comparisons.append((self.source.file, node, left, right))
 
     def downcast(self, value: Expr, scope: Scope) -> Expr:
         """Assume that an optional value is not None, for an operation that would raise on None."""
@@ -321,7 +329,7 @@ class Context:
         """Build the truthiness test of a compiled value, following Python's rules."""
         require_flavour(value.type, self.at(node), *REITERABLE)
         if isinstance(value.type, EnumType):
-            self.unit.operands.append(("read", self.at(node), value.type))
+            self.note_operand("read", value.type, node)
         test = build.truthiness(value, self.at(node))
         if test is not None:
             return test

@@ -71,7 +71,7 @@ def _slot(ctx: Context, table: Expr, key: Expr, node: Any) -> Expr:
 
 
 def _key(ctx: Context, type_: MapType, key: Expr, node: Any) -> Expr:
-    ctx.unit.comparisons.append((ctx.at(node), key.type, type_.key))
+    ctx.note_comparison(key.type, type_.key, node)
     return build.cast(key, type_.key) or Stuck("the dict has no such key", type=type_.key, at=ctx.at(node))
 
 

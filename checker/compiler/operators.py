@@ -160,7 +160,7 @@ def _sets(ctx: Context, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) 
 def build_set_operation(ctx: Context, symbol: Any, left: Expr, right: Expr, node: Any) -> Expr:
     """Build a set operation. An intersection or difference keeps the type of the left operand."""
     check_comparable(left.type, right.type, ctx.at(node))
-    ctx.unit.comparisons.append((ctx.at(node), left.type, right.type))
+    ctx.note_comparison(left.type, right.type, node)
     if symbol in ("-", "&"):
         fits = (
             left.type.fault(right.value) is None

@@ -85,6 +85,7 @@ def _subscript(ctx: Context, value: Expr, key: Expr, scope: Scope, node: Any) ->
         case MapType(key=key_type, value=type_):
             return Get(value, convert_key(ctx, key, key_type, scope, key_node), type=type_, at=at)
         case BagType(item=type_):
+            ctx.note_comparison(key.type, type_, key_node)
             return CountOf(value, ctx.coerce(key, scope, type_, ctx.at(key_node)), type=INT, at=at)
         case RecordType(fields=fields) if is_named_tuple(value.type):
             if isinstance(key, Literal) and key.value in range(-len(fields), len(fields)):
@@ -100,7 +101,7 @@ def _subscript(ctx: Context, value: Expr, key: Expr, scope: Scope, node: Any) ->
 
 def convert_key(ctx: Context, key: Expr, type_: FiniteType, scope: Scope, node: Any) -> Expr:
     """Convert the key in `m[key]` to the key type of the map, which fails at run time if it does not fit."""
-    ctx.unit.comparisons.append((ctx.at(node), key.type, type_))
+    ctx.note_comparison(key.type, type_, node)
     converted = build.try_coerce(key, type_) or ctx.cast(key, scope, type_)
     if converted is None:
         raise type_mismatch(key.type, type_, ctx.at(node))

@@ -51,7 +51,8 @@ def tabulate(
 ) -> Expr:
     """Build `function(*operands)` for a pure Python function of scalars. It is stuck where the function raises."""
     at = ctx.at(node)
-    ctx.unit.operands += ((kind, at, operand.type) for operand in operands)
+    for operand in operands:
+        ctx.note_operand(kind, operand.type, node)
     candidates = [_candidates(ctx, operand, node) for operand in operands]
     if prod(map(len, candidates)) > MAX_CASES:
         raise subset_error(

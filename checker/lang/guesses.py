@@ -9,7 +9,7 @@ its own: `checker.checking.widening` goes up a level while a search is cut by a 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence, Set
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from copy import deepcopy
@@ -102,12 +102,6 @@ class Observed:
         for name, part in other._parts.items():
             self.part(name).fill_in(part)
 
-    def forget(self, strings: Set[str]) -> None:
-        """Remove some strings from this summary and its parts."""
-        self.strings -= strings
-        for part in self._parts.values():
-            part.forget(strings)
-
     def to_json(self) -> list[Any]:
         """Return the summary as JSON data."""
         classes = sorted(map(_name_of, self.classes))
@@ -155,7 +149,7 @@ class Guesses:
         self.frontier: Any = None
         self.unnamed = Observed()
         self.samples: frozenset[str] = frozenset()  # a field that holds one is expected to hold them all
-        self.markers: tuple[str, ...] = ()  # see `with_marker`
+        self.rewrite_strings: Callable[[set[str]], set[str]] = set  # an analysis may replace those of a `str`
         self._places: dict[tuple[Any, str], Observed] = {}
         self.max_integer = MAX_INTEGER
         self._max_items = MAX_ITEMS
@@ -178,14 +172,6 @@ class Guesses:
                 and max(seen.integers) >= GROWTH_HEIGHT
             }
         )
-
-    def with_marker(self, marker: str, samples: Set[str]) -> Guesses:
-        """Return a copy under which every `str` holds a marker, in place of the samples that clients send."""
-        table = deepcopy(self)
-        table.markers, table.samples = (marker,), frozenset()
-        for seen in table._places.values():
-            seen.forget(samples)
-        return table
 
     # -- learning --
 

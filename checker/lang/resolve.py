@@ -323,18 +323,18 @@ class Resolver:
         return self.guesses.integers(use.seen, is_key=use.is_key)
 
     def _text(self, use: _Use) -> EnumType:
-        markers = self.guesses.markers if self.guesses else ()
+        rewrite = self.guesses.rewrite_strings if self.guesses else set
         if use.sampled and use.enumerated:
             others = [letter for letter in ascii_lowercase if letter not in self._meanings.strings]
-            letters = markers or others[: self._constants[SAMPLE_CONSTANTS[str]]]
-            return EnumType(text_class([*letters, *self._meanings.strings]))
+            letters = others[: self._constants[SAMPLE_CONSTANTS[str]]]
+            return EnumType(text_class(rewrite({*letters, *self._meanings.strings})))
         if use.seen is None:
             raise _unbounded_error(
                 "type/unbounded-str", "a `str`", 'List the strings: Literal["a", "b"].', use
             )
         strings = use.seen.strings
         guess = Guess.OPEN if len(strings) < MAX_STRINGS else Guess.CAPPED
-        return EnumType(text_class([*strings, *markers] or [""]), guess)
+        return EnumType(text_class(rewrite(strings) or [""]), guess)
 
     def _literal(self, values: tuple[Any, ...], use: _Use) -> FiniteType:
         options: list[FiniteType] = []

@@ -1,6 +1,7 @@
 """A check warns, at the user's line, unless the few strings that clients send stand for all others."""
 
 import linecache
+from string import ascii_lowercase
 
 import pytest
 
@@ -16,9 +17,9 @@ import logging
 import os
 from html import escape
 from dataclasses import dataclass, replace
-from typing import Literal
+from typing import Any, Literal, NamedTuple
 
-from quorate import BaseNode, Constant, Model, System, SystemState
+from quorate import BaseNode, Constant, Goal, Model, System, SystemState
 from quorate import action, always, frozen, initial, on_request, refines, temporal
 
 DRAIN = "drain"
@@ -41,6 +42,10 @@ ROOT = Command("root")
 class Owner:
     name: str = "root"
 
+class Pair(NamedTuple):
+    number: int
+    text: str
+
 class Server(BaseNode):
     is_careless: Constant[bool] = False
     reserved: Constant[str] = "root"
@@ -50,6 +55,9 @@ class Server(BaseNode):
     last: Command | None = None
     log: list[tuple[Literal["put", "delete"], str]] = []
     is_damaged: bool = False
+    scratch: Any = None
+    status: str = "idle"
+    phase: str | None = None
 
     @on_request
     def serve(self, request: Command) -> None:
@@ -125,6 +133,7 @@ PROPERTIES = {
     "default_of_a_field": "node.last is not None and Owner(node.last.op) == Owner()",
     "letter": "node.last is not None and node.last.op == 'm'",
     "the_samples_themselves": "node.last is not None and node.last.op not in ('a', 'b')",
+    "named_tuple": "node.last is not None and Pair(1, node.last.op) == (1, 'root')",
     "keys": "'root' in node.roles.keys()",
     "generator": "'root' in (each for each in node.seen)",
     "set_of_both": "node.last is not None and sum(1 for _ in {node.last.op, 'root'}) == 1",
@@ -140,7 +149,22 @@ UNCOMPILED = {
     "module_as_argument": "request.op == read_separator(os)",
 }
 
+HIDDEN_BY_A_TYPE = {
+    "any": "False; self.scratch = request.op; self.is_damaged = len(self.scratch) > 5; self.scratch = None",
+    "guard": "False; self.scratch = 1; self.is_damaged = self.scratch == 1 and len(request.op) > 5; self.scratch = None",
+    "literal": "False; self.role = request.op; self.is_damaged = len(self.role) > 9; self.role = 'follower'",
+    "passing_value": "False; self.phase = DRAIN; self.is_damaged = self.phase == DRAIN and len(request.op) > 5; self.phase = None",
+}
+
+GOALS = {
+    "reaches": "Goal.reaches(lambda w, nodes: all(w.nodes[n].last != ROOT for n in nodes))",
+    "converges": "Goal.converges(lambda node: 'root' in node.seen)",
+    "grows": "Goal.grows(lambda self, w: sum(len(each) for n in w.nodes.values() for each in n.seen))",
+    "connected": "Goal.converges(lambda node: 0, connected=lambda w, nodes: any(w.nodes[n].last == ROOT for n in nodes))",
+}
+
 HARMLESS = {
+    "status": "False; self.status = 'busy'; self.is_damaged = len(self.status) > 9",
     "comparison": "request.op == DRAIN and self.role == 'leader'",
     "length_of_role": "len(self.role) > 9",
     "count": "len(self.seen) > 2",
@@ -189,6 +213,43 @@ def test_a_predicate_of_a_temporal_property_is_analysed(tmp_path):
     assert not list_warnings(tmp_path, "harmless_formula", member=member % "n.role == 'follower'")
     (warning,) = list_warnings(tmp_path, "formula", member=member % "n.last != ROOT")
     assert "n.last != ROOT" in linecache.getline(warning.at.file, warning.at.line)
+
+
+@pytest.mark.parametrize("case", GOALS)
+def test_the_functions_of_a_goal_are_analysed(case, tmp_path):
+    spec = write_spec(tmp_path, f"goal_{case}", member=f"goal = {GOALS[case]}")
+    first, *_ = list_inspections(declare(spec()))
+    assert first.use in (Use.READS, Use.MIXES)
+    assert GOALS[case] in linecache.getline(first.at.file, first.at.line)
+
+
+@pytest.mark.parametrize("case", HIDDEN_BY_A_TYPE)
+def test_a_value_that_a_field_holds_only_during_a_step_hides_nothing(case, tmp_path):
+    (warning,) = list_warnings(tmp_path, f"hidden_{case}", HIDDEN_BY_A_TYPE[case])
+    assert HIDDEN_BY_A_TYPE[case] in linecache.getline(warning.at.file, warning.at.line)
+
+
+def test_the_warning_names_the_constant(tmp_path):
+    (warning,) = list_warnings(tmp_path, "named", prop="node.last == ROOT or 'admin' in node.seen")
+    assert "'admin'" in warning
+
+
+def test_a_model_is_analysed_again_once_it_has_requests(tmp_path):
+    spec = write_spec(tmp_path, "no_requests", "len(request.op) > 5")
+    assert not list_inspections(declare(spec(requests=0)))
+    assert [each.use for each in list_inspections(declare(spec(requests=1)))] == [Use.READS]
+
+
+def test_only_a_set_of_strings_counts_them(tmp_path):
+    strings = write_spec(tmp_path, "count_strings", "len(self.seen) > 2")
+    assert [each.use for each in list_inspections(declare(strings()))] == [Use.COUNTS]
+    records = write_spec(tmp_path, "count_records", "len({request}) + len(self.log) > 2")
+    assert not list_inspections(declare(records()))
+
+
+def test_a_handler_that_names_every_letter_is_reported(tmp_path):
+    (warning,) = list_warnings(tmp_path, "alphabet", f"request.op not in {tuple(ascii_lowercase)}")
+    assert "every letter" in warning
 
 
 def test_a_refinement_mapping_is_reported_because_it_cannot_be_analysed(tmp_path):
