@@ -11,22 +11,24 @@ It records the types of their operands, and of both sides of each comparison, ho
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from copy import deepcopy
 from enum import Enum
 from itertools import product
 from string import ascii_lowercase
-from typing import Any
+from typing import Any, cast
 
 from attrs import evolve, frozen
 
 from checker.compiler.compile_model import ModelCompiler
+from checker.compiler.constants import parts_of
 from checker.compiler.dicts import key_and_value_types
 from checker.compiler.flavours import DICT, flavour
-from checker.compiler.functions import Callee, call_values
+from checker.compiler.functions import call_function, entry_scope
 from checker.compiler.ir.nodes import Local
 from checker.compiler.ir.typing import is_named_tuple, is_string, is_subtype, options, strings_of
-from checker.compiler.scope import SELF
+from checker.compiler.scope import SELF, Binding
 from checker.compiler.unit import Unit
 from checker.engine.temporal.check import liveness_of
 from checker.frontend.declared import Declaration
@@ -37,11 +39,12 @@ from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS
 from checker.lang.errors import Location, SpecError
 from checker.lang.goals import list_goals, takes_model
 from checker.lang.guesses import Guesses, Outgrown
+from checker.lang.model import list_enumerated
 from checker.lang.owners import Owner, is_spec_file, owner_of
 from checker.lang.plain import is_text
 from checker.lang.resolve import shape_of
 from checker.lang.type_parts import all_parts, direct_parts
-from checker.lang.types import BagType, EnumType, FiniteType, MapType, SeqType, SetType
+from checker.lang.types import BagType, EnumType, FiniteType, MapType, NoneType, SeqType, SetType
 
 _MARKER = "\0client"
 
@@ -55,6 +58,7 @@ class Use(Enum):
     ORDERS = "depends on the order of strings"
     MISFITS = "stores a value that may not fit the type of its field, so Quorate cannot tell what happens to a string"
     UNKNOWN = "is outside the compiled subset, so Quorate cannot tell what it does with a string"
+    UNCOMPILED = "runs only in CPython, so Quorate cannot tell what it does with a string"
     UNTRIED = (
         "is checked only with the strings that its handlers name, because strings=0 or they name every letter"
     )
@@ -79,11 +83,9 @@ class Inspection:
 
 def list_inspections(declaration: Declaration) -> tuple[Inspection, ...]:
     """Return the places that may do more with a client's string than to copy or compare it, the spec's own first."""
-    model = declaration.model
-    named = {each for each in getattr(model, MENTIONED) if isinstance(each, str)}
-    if getattr(model, SAMPLE_CONSTANTS[str]) < 1 or named.issuperset(ascii_lowercase):
+    marking = _Marking(declaration)
+    if not marking.samples:
         return (Inspection(Use.UNTRIED, None),)
-    marking = _Marking(declaration, named)
     key, known = _summarise(declaration, marking), _make_cache(declaration)
     if key not in known:
         known[key] = tuple(sorted(dict.fromkeys(_search(declaration, marking)), key=_rank))
@@ -93,14 +95,17 @@ def list_inspections(declaration: Declaration) -> tuple[Inspection, ...]:
 class _Marking:
     """Replaces the samples in the type of a `str` by the marker. `sent` has the marker and the handlers' constants."""
 
-    def __init__(self, declaration: Declaration, named: set[str]) -> None:
+    def __init__(self, declaration: Declaration) -> None:
+        named = {each for each in getattr(declaration.model, MENTIONED) if isinstance(each, str)}
+        letters = [letter for letter in ascii_lowercase if letter not in named]
         self.sent = {_MARKER, *named}
-        self._samples = set(ascii_lowercase) - named - _collect_strings(x.type for x in declaration.constants)
+        self.samples = set(letters[: getattr(declaration.model, SAMPLE_CONSTANTS[str])])
+        self._generic = self.samples - _collect_strings(each.type for each in declaration.constants)
 
     def __call__(self, strings: set[str]) -> set[str]:
         """Mark every type but that of a field such as a status, which has held only constants, not all of them sent."""
-        others = strings - self._samples - self.sent
-        return strings if others and strings.isdisjoint(self._samples) else others | self.sent
+        others = strings - self._generic - self.sent
+        return strings if others and strings.isdisjoint(self.samples) else others | self.sent
 
 
 @once_per_class
@@ -129,14 +134,16 @@ def _summarise(declaration: Declaration, marking: _Marking) -> Hashable:
 def _rank(inspection: Inspection) -> tuple[bool, bool]:
     """Put first what helps most: a known use at the user's own line."""
     is_own = inspection.at is not None and is_spec_file(inspection.at.file)
-    return inspection.use in (Use.MISFITS, Use.UNKNOWN), not is_own
+    return inspection.use in (Use.MISFITS, Use.UNKNOWN, Use.UNCOMPILED), not is_own
 
 
 def _search(declaration: Declaration, marking: _Marking) -> Iterator[Inspection]:
     compiler = None
     try:
-        compiler = ModelCompiler(_declare_marked(declaration, marking))
-        liveness = liveness_of(compiler.declaration, compiler.declaration.temporal, symmetry=False)
+        marked = _declare_marked(declaration, marking)
+        compiler = ModelCompiler(marked)
+        liveness = liveness_of(marked, marked.temporal, symmetry=False)
+        yield from _list_uncompiled(marked, marking)
         compiler.program(liveness.letters if liveness else None)
         _compile_goals(compiler)
     except SpecError as error:
@@ -144,18 +151,30 @@ def _search(declaration: Declaration, marking: _Marking) -> Iterator[Inspection]
     except Outgrown:  # only the marked types have, so the check need not restart
         yield Inspection(Use.UNKNOWN, None)
     if compiler is not None:
-        for analyse in (_list_operations, _list_comparisons, _list_misfits):
-            yield from analyse(compiler.unit, marking.sent)
-    for refinement in declaration.refinements:  # a mapping from plain types is never compiled
-        yield Inspection(Use.UNKNOWN, source.at_function(refinement.function))
+        yield from _list_operations(compiler.unit, marking.sent)
+        yield from _list_comparisons(compiler.unit, marking.sent)
+        yield from _list_misfits(compiler, marking.sent)
 
 
 def _declare_marked(declaration: Declaration, marking: _Marking) -> Declaration:
-    """Declare the model again with marked types, except for its constants, which clients cannot change."""
+    """Declare a copy of the model with marked types, except for its constants, which clients cannot change."""
     guesses = deepcopy(declaration.adapter.table) if declaration.adapter else Guesses()
     guesses.rewrite_strings = marking
-    marked = declare_written(declaration.model, guesses)
+    marked = declare_written(evolve(cast(Any, declaration.model)), guesses)
     return evolve(marked, constants=declaration.constants).without_lemmas()
+
+
+def _list_uncompiled(marked: Declaration, marking: _Marking) -> Iterator[Inspection]:
+    """Yield the refinement mappings, and the methods that have built a formula from a client's string."""
+    values = parts_of(tuple(list_enumerated(marked.model)))
+    has_enumerated = any(isinstance(value, str) and value in marking.samples for value in values)
+    formulas = (
+        each.function
+        for each in marked.temporal
+        if has_enumerated or _MARKER in _collect_strings(parameter.type for parameter in each.parameters)
+    )
+    for function in (*(each.function for each in marked.refinements), *formulas):
+        yield Inspection(Use.UNCOMPILED, source.at_function(function))
 
 
 def _compile_goals(compiler: ModelCompiler) -> None:
@@ -173,9 +192,12 @@ def _compile_goals(compiler: ModelCompiler) -> None:
     for function, kinds in (*functions, *((goal.connected, parameters["reaches"]) for goal in goals)):
         if callable(function):
             ctx, _ = compiler.begin_method(function, whole)
-            model = [SELF] if takes_model(function) else []
-            arguments = [Local(ctx.names.fresh("argument"), type=kind) for kind in kinds]
-            call_values(ctx, Callee(ctx.source), [*model, *arguments])
+            values: list[Binding] = [SELF] if takes_model(function) else []
+            values += (Local(ctx.names.fresh("argument"), type=kind) for kind in kinds)
+            arguments = {ctx.hidden_name(): value for value in values}
+            names: list[ast.expr] = [ctx.name(name, ctx.source.node) for name in arguments]
+            call = ast.copy_location(ast.Call(names[0], names, []), ctx.source.node)
+            call_function(ctx, function, call, entry_scope(arguments))
 
 
 def _is_ours(file: str) -> bool:
@@ -203,10 +225,12 @@ def _list_comparisons(unit: Unit, sent: set[str]) -> Iterator[Inspection]:
             yield Inspection(Use.MIXES, source.at_node(file, node), min(unsent[pair]))
 
 
-def _list_misfits(unit: Unit, sent: set[str]) -> Iterator[Inspection]:
+def _list_misfits(compiler: ModelCompiler, sent: set[str]) -> Iterator[Inspection]:
     """Compiled code stops at a value that does not fit its field, but CPython goes on until the step ends."""
-    for at, given, expected in unit.casts:
-        if not _fits(given, expected) and not (at and _is_ours(at.file)):
+    adapter = compiler.declaration.adapter
+    is_annotated = adapter is None or not adapter.infers
+    for at, given, expected in compiler.unit.casts:
+        if not _fits(given, expected, is_annotated=is_annotated) and not (at and _is_ours(at.file)):
             unsent = _collect_met(given, expected) - sent - _collect_strings([expected])
             yield Inspection(Use.MIXES, at, min(unsent)) if unsent else Inspection(Use.MISFITS, at)
 
@@ -221,15 +245,21 @@ def _collect_met(left: FiniteType, right: FiniteType) -> set[str]:
     return met
 
 
-def _fits(given: FiniteType, expected: FiniteType) -> bool:
-    """True if a type has all the strings and classes of another. Bounds and lengths rule out no code."""
+def _fits(given: FiniteType, expected: FiniteType, *, is_annotated: bool) -> bool:
+    """True if a type has all the strings and classes of another. Bounds and lengths rule out no code.
+
+    The compiler keeps the None of an optional field that has just been assigned, so it trusts an annotation without it.
+    """
 
     def fits_option(first: FiniteType, second: FiniteType) -> bool:
         is_alike = shape_of(first) == shape_of(second) or flavour(first) == flavour(second) == DICT
         pairs = _pair_parts(first, second) if is_alike else None
-        return is_subtype(first, second) or (pairs is not None and all(_fits(*pair) for pair in pairs))
+        return is_subtype(first, second) or (
+            pairs is not None and all(_fits(*pair, is_annotated=is_annotated) for pair in pairs)
+        )
 
-    return all(any(fits_option(x, y) for y in options(expected)) for x in options(given))
+    present = [option for option in options(given) if not (is_annotated and isinstance(option, NoneType))]
+    return all(any(fits_option(x, y) for y in options(expected)) for x in present or options(given))
 
 
 def _pair_parts(first: FiniteType, second: FiniteType) -> Iterable[tuple[FiniteType, FiniteType]] | None:
@@ -241,7 +271,9 @@ def _pair_parts(first: FiniteType, second: FiniteType) -> Iterable[tuple[FiniteT
     has_one_part = any(
         isinstance(each, SeqType | SetType | BagType) and flavour(each) != DICT for each in (first, second)
     )
-    return product(ours, theirs) if has_one_part else zip(ours, theirs, strict=False)
+    if has_one_part:
+        return product(ours, theirs)
+    return zip(ours, theirs, strict=True) if len(ours) == len(theirs) else None
 
 
 def _list_parts(kind: FiniteType) -> tuple[FiniteType, ...]:

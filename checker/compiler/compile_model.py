@@ -243,6 +243,7 @@ class ModelCompiler:
         expected = type_.item if parameter.subsets and isinstance(type_, SetType) else type_
         if domain is not None and self.unit.guessed:
             members = domain_of(ctx, domain, Scope({}), ctx.source.node)
+            self.unit.casts.append((ctx.at(ctx.source.node), members.item.type, expected))
             item = build.cast(members.item, expected) or build.coerce(
                 ctx.stuck("it does not fit", ctx.source.node), expected
             )

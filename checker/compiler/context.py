@@ -184,7 +184,7 @@ class Context:
             raise flavour_error(mismatch[0], at, mismatch[1])
         coerced = build.try_coerce(value, expected)
         if coerced is None:
-            self.unit.casts += ((at, option, expected) for option in scope.possible_options(value))
+            self.unit.casts.append((at, UnionType(scope.possible_options(value)), expected))
             coerced = self.cast(value, scope, expected)
         if coerced is None and not self.unit.guessed:
             raise type_mismatch(value.type, expected, at)

@@ -139,6 +139,7 @@ def put(ctx: Context, table: Expr, key: Expr, value: Expr, node: Any) -> Expr:
     require_hashable(key.type, ctx.at(node))
     if isinstance(table.type, MapType):
         value = ctx.store(value, table.type.value, node)
+        ctx.unit.casts.append((ctx.at(node), key.type, table.type.key))
         return Put(table, _key(ctx, table.type, key, node), value, type=table.type, at=ctx.at(node))
     pairs = ctx.template(
         "[(k, value if k == key else v) for k, v in pairs] if any(k == key for k, _ in pairs) "

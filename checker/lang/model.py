@@ -472,6 +472,11 @@ def constants_of(model: Universe) -> dict[str, Any]:
     return {a.name: getattr(model, a.name) for a in attrs.fields(cast(Any, cls))}
 
 
+def list_enumerated(model: Universe) -> list[frozenset[Any]]:
+    """Return the sets that `every` has returned for this instance."""
+    return list(vars(model).get("_known", {}).values())
+
+
 def resolver(model: Universe, guesses: Guesses | None = None) -> Resolver:
     """Create the resolver that converts annotations to finite types under this model's constants."""
     constants = constants_of(model)

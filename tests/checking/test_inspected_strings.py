@@ -20,7 +20,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Literal, NamedTuple
 
 from quorate import BaseNode, Constant, Goal, Model, System, SystemState
-from quorate import action, always, frozen, initial, on_request, refines, temporal
+from quorate import action, always, frozen, initial, on_request, one_of, refines, temporal
 
 DRAIN = "drain"
 PRIVILEGES = {{"root": True}}
@@ -56,8 +56,10 @@ class Server(BaseNode):
     log: list[tuple[Literal["put", "delete"], str]] = []
     is_damaged: bool = False
     scratch: Any = None
+    single: Any = (1,)
     status: str = "idle"
     phase: str | None = None
+    table: dict[Any, int] = {{}}
 
     @on_request
     def serve(self, request: Command) -> None:
@@ -96,6 +98,30 @@ class Store(System[Server]):
             case Command(op="root"):
                 return True
         return False
+"""
+
+CLAIMS = """
+from dataclasses import dataclass
+
+from quorate import BaseNode, NodeId, System, frozen, on_request
+
+@dataclass(frozen=True)
+class Claim:
+    key: str
+
+class Server(BaseNode):
+    leader: NodeId | None = None
+    owners: dict[str, NodeId] = {}
+
+    @on_request
+    def claim(self, request: Claim) -> None:
+        if self.leader is None:
+            self.leader = self.me
+        self.owners[request.key] = self.leader
+
+@frozen
+class Claims(System[Server]):
+    strings: int = 2
 """
 
 INSPECTIONS = {
@@ -152,6 +178,8 @@ UNCOMPILED = {
 HIDDEN_BY_A_TYPE = {
     "any": "False; self.scratch = request.op; self.is_damaged = len(self.scratch) > 5; self.scratch = None",
     "guard": "False; self.scratch = 1; self.is_damaged = self.scratch == 1 and len(request.op) > 5; self.scratch = None",
+    "key": "False; self.table[request.op] = 1; self.is_damaged = any(len(key) > 5 for key in self.table); self.table.clear()",
+    "longer_tuple": "False; self.single = (1, request.op); self.is_damaged = any(x != 1 and len(x) > 5 for x in self.single); self.single = (1,)",
     "literal": "False; self.role = request.op; self.is_damaged = len(self.role) > 9; self.role = 'follower'",
     "passing_value": "False; self.phase = DRAIN; self.is_damaged = self.phase == DRAIN and len(request.op) > 5; self.phase = None",
 }
@@ -160,6 +188,7 @@ GOALS = {
     "reaches": "Goal.reaches(lambda w, nodes: all(w.nodes[n].last != ROOT for n in nodes))",
     "converges": "Goal.converges(lambda node: 'root' in node.seen)",
     "grows": "Goal.grows(lambda self, w: sum(len(each) for n in w.nodes.values() for each in n.seen))",
+    "default": "Goal.converges(lambda node, name='root': name in node.seen)",
     "connected": "Goal.converges(lambda node: 0, connected=lambda w, nodes: any(w.nodes[n].last == ROOT for n in nodes))",
 }
 
@@ -227,6 +256,41 @@ def test_the_functions_of_a_goal_are_analysed(case, tmp_path):
 def test_a_value_that_a_field_holds_only_during_a_step_hides_nothing(case, tmp_path):
     (warning,) = list_warnings(tmp_path, f"hidden_{case}", HIDDEN_BY_A_TYPE[case])
     assert HIDDEN_BY_A_TYPE[case] in linecache.getline(warning.at.file, warning.at.line)
+
+
+def test_constants_that_equal_the_samples_do_not_hide_a_use(tmp_path):
+    member = "watched: tuple[str, ...] = ('a', 'b')"
+    (warning,) = list_warnings(tmp_path, "watched", "len(request.op) > 5", member=member)
+    assert "characters" in warning
+
+
+def test_a_letter_that_an_action_chooses_is_not_taken_for_a_sample(tmp_path):
+    member = (
+        "@action\n    def ban(self, w: SystemState[Server], name: str = one_of(lambda self, w: ['r'])) -> None:\n"
+        "        for node in w.nodes.values(): node.is_damaged = name in node.seen"
+    )
+    (warning,) = list_warnings(tmp_path, "chosen", member=member)
+    assert "'r'" in warning
+
+
+@pytest.mark.parametrize(
+    ("case", "parameter", "commands"),
+    [("parameter", ", command: Command", "[command]"), ("every", "", "self.every(Command)")],
+)
+def test_a_formula_that_is_built_from_a_request_is_reported(case, parameter, commands, tmp_path):
+    member = (
+        f"@temporal\n    def holds(self{parameter}):\n"
+        f"        is_short = all(len(each.op) < 5 for each in {commands})\n"
+        "        return always(lambda w: is_short)"
+    )
+    (warning,) = list_warnings(tmp_path, f"formula_{case}", member=member)
+    assert "only in CPython" in warning
+
+
+def test_an_optional_field_that_has_just_been_assigned_fits(tmp_path):
+    spec = tmp_path / "claims.py"
+    spec.write_text(CLAIMS)
+    assert not list_inspections(declare(find(str(spec))()))
 
 
 def test_the_warning_names_the_constant(tmp_path):
