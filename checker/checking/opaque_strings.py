@@ -153,7 +153,7 @@ def _search(declaration: Declaration, marking: _Marking) -> Iterator[Inspection]
     if compiler is not None:
         yield from _list_operations(compiler.unit, marking.sent)
         yield from _list_comparisons(compiler.unit, marking.sent)
-        yield from _list_misfits(compiler, marking.sent)
+        yield from _list_misfits(compiler.unit, marking.sent)
 
 
 def _declare_marked(declaration: Declaration, marking: _Marking) -> Declaration:
@@ -225,12 +225,16 @@ def _list_comparisons(unit: Unit, sent: set[str]) -> Iterator[Inspection]:
             yield Inspection(Use.MIXES, source.at_node(file, node), min(unsent[pair]))
 
 
-def _list_misfits(compiler: ModelCompiler, sent: set[str]) -> Iterator[Inspection]:
+def _list_misfits(unit: Unit, sent: set[str]) -> Iterator[Inspection]:
     """Compiled code stops at a value that does not fit its field, but CPython goes on until the step ends."""
-    adapter = compiler.declaration.adapter
-    is_annotated = adapter is None or not adapter.infers
-    for at, given, expected in compiler.unit.casts:
-        if not _fits(given, expected, is_annotated=is_annotated) and not (at and _is_ours(at.file)):
+    # An optional field keeps its type after an assignment, so a None that seems not to fit is common. It hides code
+    # only behind a test for None that the types decide.
+    ignores_none = not any(
+        NoneType() in sides and any(NoneType() not in options(side) for side in sides) and not _is_ours(file)
+        for file, _, *sides in unit.comparisons
+    )
+    for at, given, expected in unit.casts:
+        if not _fits(given, expected, ignores_none=ignores_none) and not (at and _is_ours(at.file)):
             unsent = _collect_met(given, expected) - sent - _collect_strings([expected])
             yield Inspection(Use.MIXES, at, min(unsent)) if unsent else Inspection(Use.MISFITS, at)
 
@@ -245,20 +249,17 @@ def _collect_met(left: FiniteType, right: FiniteType) -> set[str]:
     return met
 
 
-def _fits(given: FiniteType, expected: FiniteType, *, is_annotated: bool) -> bool:
-    """True if a type has all the strings and classes of another. Bounds and lengths rule out no code.
-
-    The compiler keeps the None of an optional field that has just been assigned, so it trusts an annotation without it.
-    """
+def _fits(given: FiniteType, expected: FiniteType, *, ignores_none: bool) -> bool:
+    """True if a type has all the strings and classes of another. Bounds and lengths rule out no code."""
 
     def fits_option(first: FiniteType, second: FiniteType) -> bool:
         is_alike = shape_of(first) == shape_of(second) or flavour(first) == flavour(second) == DICT
         pairs = _pair_parts(first, second) if is_alike else None
         return is_subtype(first, second) or (
-            pairs is not None and all(_fits(*pair, is_annotated=is_annotated) for pair in pairs)
+            pairs is not None and all(_fits(*pair, ignores_none=ignores_none) for pair in pairs)
         )
 
-    present = [option for option in options(given) if not (is_annotated and isinstance(option, NoneType))]
+    present = [option for option in options(given) if not (ignores_none and isinstance(option, NoneType))]
     return all(any(fits_option(x, y) for y in options(expected)) for x in present or options(given))
 
 

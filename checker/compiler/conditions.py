@@ -179,6 +179,8 @@ def narrow_options(
     types = tuple(type_ for type_ in scope.possible_options(value) if not ctx.unit.types.is_empty(type_))
     yes = tuple(type_ for type_ in types if accepts(type_))
     no = tuple(type_ for type_ in types if not accepts(type_))
+    if not (yes if accepts(NoneType()) else no):  # the types rule out the branch that None would take
+        ctx.note_comparison(value.type, NoneType(), node)
     access_path = access_path_of(value)
     test: Expr = build.FALSE if no else build.TRUE
     if yes and no:

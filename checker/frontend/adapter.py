@@ -73,7 +73,7 @@ class Adapter:
         plain: bool,
         guesses: bool,
     ) -> None:
-        self.plain, self.guesses, self.infers = plain, guesses, types.infers
+        self.plain, self.guesses = plain, guesses
         self._model, self._state, self._types, self._guard = model, state, types, guard
         self.table = cast(Guesses, types.guesses)
         self._lowering = lowering_of(model)

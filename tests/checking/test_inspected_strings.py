@@ -184,6 +184,13 @@ HIDDEN_BY_A_TYPE = {
     "passing_value": "False; self.phase = DRAIN; self.is_damaged = self.phase == DRAIN and len(request.op) > 5; self.phase = None",
 }
 
+TESTS_FOR_NONE = {
+    "identity": "self.owners[request.key] is None",
+    "truth": "not self.owners[request.key]",
+    "class": "not isinstance(self.owners[request.key], NodeId)",
+    "member": "self.owners[request.key] in (None,)",
+}
+
 GOALS = {
     "reaches": "Goal.reaches(lambda w, nodes: all(w.nodes[n].last != ROOT for n in nodes))",
     "converges": "Goal.converges(lambda node: 'root' in node.seen)",
@@ -285,6 +292,14 @@ def test_a_formula_that_is_built_from_a_request_is_reported(case, parameter, com
     )
     (warning,) = list_warnings(tmp_path, f"formula_{case}", member=member)
     assert "only in CPython" in warning
+
+
+@pytest.mark.parametrize("case", TESTS_FOR_NONE)
+def test_a_none_that_breaks_an_annotation_hides_nothing(case, tmp_path):
+    spec = tmp_path / f"hidden_by_none_{case}.py"
+    branch = f"        if {TESTS_FOR_NONE[case]} and len(request.key) > 5: self.leader = None\n"
+    spec.write_text(CLAIMS.replace("= self.leader\n", f"= self.leader\n{branch}"))
+    assert Use.MISFITS in [each.use for each in list_inspections(declare(find(str(spec))()))]
 
 
 def test_an_optional_field_that_has_just_been_assigned_fits(tmp_path):
