@@ -202,7 +202,7 @@ def _compile_goals(compiler: ModelCompiler) -> None:
 
 def _is_ours(file: str) -> bool:
     """True for Quorate's own code, which treats all strings alike."""
-    return owner_of(file) is Owner.QUORATE or source.is_generated(file)
+    return owner_of(file) is Owner.QUORATE or source.is_generated(file) or file.startswith("<running ")
 
 
 def _list_operations(unit: Unit, sent: set[str]) -> Iterator[Inspection]:

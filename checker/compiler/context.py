@@ -346,8 +346,8 @@ class Context:
             return self.each_option(value, scope, lambda option: self.truthiness(option, scope, node))
         items = getattr(value.type, "fields" if issubclass(cls, tuple) else "items", None)
         answer = build.FALSE if isinstance(value.type, NoneType) or items == () else build.TRUE
-        if not isinstance(value, As):  # only None would be false
-            self.note_comparison(value.type, NoneType(), node)
+        whole = value.value if isinstance(value, As) else value
+        self.note_comparison(whole.type, NoneType(), node)  # only None would be false
         operand = value
         if isinstance(value, As) and build.is_present(value.value) == build.TRUE:
             operand = value.value  # it only narrows a union, and does not stand for a missing key

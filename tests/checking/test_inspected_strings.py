@@ -103,7 +103,7 @@ class Store(System[Server]):
 CLAIMS = """
 from dataclasses import dataclass
 
-from quorate import BaseNode, NodeId, System, frozen, on_request
+from quorate import BaseNode, NodeId, System, frozen, on_message, on_request
 
 @dataclass(frozen=True)
 class Claim:
@@ -118,6 +118,11 @@ class Server(BaseNode):
         if self.leader is None:
             self.leader = self.me
         self.owners[request.key] = self.leader
+        self.broadcast(request)
+
+    @on_message
+    def learn(self, m: Claim, sender: NodeId) -> None:
+        self.owners[m.key] = sender
 
 @frozen
 class Claims(System[Server]):
