@@ -24,6 +24,7 @@ from attrs import evolve, frozen
 from checker.compiler.compile_model import ModelCompiler
 from checker.compiler.constants import parts_of
 from checker.compiler.dicts import key_and_value_types
+from checker.compiler.errors import Hoist, aliasing_error
 from checker.compiler.flavours import DICT, flavour
 from checker.compiler.functions import call_function, entry_scope
 from checker.compiler.ir.nodes import Local
@@ -197,7 +198,10 @@ def _compile_goals(compiler: ModelCompiler) -> None:
             arguments = {ctx.hidden_name(): value for value in values}
             names: list[ast.expr] = [ctx.name(name, ctx.source.node) for name in arguments]
             call = ast.copy_location(ast.Call(names[0], names, []), ctx.source.node)
-            call_function(ctx, function, call, entry_scope(arguments))
+            try:
+                call_function(ctx, function, call, entry_scope(arguments))
+            except Hoist:
+                raise aliasing_error("this goal changes its argument", source.at_function(function)) from None
 
 
 def _is_ours(file: str) -> bool:

@@ -264,6 +264,13 @@ def test_the_functions_of_a_goal_are_analysed(case, tmp_path):
     assert GOALS[case] in linecache.getline(first.at.file, first.at.line)
 
 
+def test_a_goal_that_changes_its_argument_is_reported(tmp_path):
+    spec = write_spec(
+        tmp_path, "changing_goal", member="goal = Goal.converges(lambda node: node.log.clear())"
+    )
+    assert [each.use for each in list_inspections(declare(spec()))] == [Use.UNKNOWN]
+
+
 @pytest.mark.parametrize("case", HIDDEN_BY_A_TYPE)
 def test_a_value_that_a_field_holds_only_during_a_step_hides_nothing(case, tmp_path):
     (warning,) = list_warnings(tmp_path, f"hidden_{case}", HIDDEN_BY_A_TYPE[case])
