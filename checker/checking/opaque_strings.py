@@ -11,7 +11,6 @@ It records the types of their operands, and of both sides of each comparison, ho
 
 from __future__ import annotations
 
-import ast
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from copy import deepcopy
 from enum import Enum
@@ -24,12 +23,9 @@ from attrs import evolve, frozen
 from checker.compiler.compile_model import ModelCompiler
 from checker.compiler.constants import parts_of
 from checker.compiler.dicts import key_and_value_types
-from checker.compiler.errors import Hoist, aliasing_error
 from checker.compiler.flavours import DICT, flavour
-from checker.compiler.functions import call_function, entry_scope
-from checker.compiler.ir.nodes import Local
+from checker.compiler.goals import compile_goals
 from checker.compiler.ir.typing import is_named_tuple, is_string, is_subtype, options, strings_of
-from checker.compiler.scope import SELF, Binding
 from checker.compiler.unit import Unit
 from checker.engine.temporal.check import liveness_of
 from checker.frontend.declared import Declaration
@@ -38,7 +34,6 @@ from checker.frontend.reader import declare_written
 from checker.lang import source
 from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS
 from checker.lang.errors import Location, SpecError
-from checker.lang.goals import list_goals, takes_model
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.model import list_enumerated
 from checker.lang.owners import Owner, is_spec_file, owner_of
@@ -146,7 +141,7 @@ def _search(declaration: Declaration, marking: _Marking) -> Iterator[Inspection]
         liveness = liveness_of(marked, marked.temporal, symmetry=False)
         yield from _list_uncompiled(marked, marking)
         compiler.program(liveness.letters if liveness else None)
-        _compile_goals(compiler)
+        compile_goals(compiler)
     except SpecError as error:
         yield Inspection(Use.UNKNOWN, error.problem.at)
     except Outgrown:  # only the marked types have, so the check need not restart
@@ -176,32 +171,6 @@ def _list_uncompiled(marked: Declaration, marking: _Marking) -> Iterator[Inspect
     )
     for function in (*(each.function for each in marked.refinements), *formulas):
         yield Inspection(Use.UNCOMPILED, source.at_function(function))
-
-
-def _compile_goals(compiler: ModelCompiler) -> None:
-    """Compile the functions of goals, which otherwise run only in CPython."""
-    world: dict[str, Any] = dict(compiler.state.fields)
-    nodes, whole = world["nodes"], compiler.state
-    parameters = {
-        "answers": [world["replies"].item],
-        "grows": [whole],
-        "converges": [nodes.value],
-        "reaches": [whole, SetType(nodes.key)],
-    }
-    goals = list_goals(type(compiler.declaration.model)).values()
-    functions = [(goal.function, parameters[goal.kind]) for goal in goals]
-    for function, kinds in (*functions, *((goal.connected, parameters["reaches"]) for goal in goals)):
-        if callable(function):
-            ctx, _ = compiler.begin_method(function, whole)
-            values: list[Binding] = [SELF] if takes_model(function) else []
-            values += (Local(ctx.names.fresh("argument"), type=kind) for kind in kinds)
-            arguments = {ctx.hidden_name(): value for value in values}
-            names: list[ast.expr] = [ctx.name(name, ctx.source.node) for name in arguments]
-            call = ast.copy_location(ast.Call(names[0], names, []), ctx.source.node)
-            try:
-                call_function(ctx, function, call, entry_scope(arguments))
-            except Hoist:
-                raise aliasing_error("this goal changes its argument", source.at_function(function)) from None
 
 
 def _is_ours(file: str) -> bool:
