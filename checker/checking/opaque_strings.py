@@ -15,7 +15,6 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from copy import deepcopy
 from enum import Enum
 from itertools import product
-from string import ascii_lowercase
 from typing import Any, cast
 
 from attrs import evolve, frozen
@@ -32,7 +31,7 @@ from checker.frontend.declared import Declaration
 from checker.frontend.per_class import once_per_class
 from checker.frontend.reader import declare_written
 from checker.lang import source
-from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS
+from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, choose_sample_strings
 from checker.lang.errors import Location, SpecError
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.model import list_enumerated
@@ -93,9 +92,8 @@ class _Marking:
 
     def __init__(self, declaration: Declaration) -> None:
         named = {each for each in getattr(declaration.model, MENTIONED) if isinstance(each, str)}
-        letters = [letter for letter in ascii_lowercase if letter not in named]
         self.sent = {_MARKER, *named}
-        self.samples = set(letters[: getattr(declaration.model, SAMPLE_CONSTANTS[str])])
+        self.samples = set(choose_sample_strings(named, getattr(declaration.model, SAMPLE_CONSTANTS[str])))
         self._generic = self.samples - _collect_strings(each.type for each in declaration.constants)
 
     def __call__(self, strings: set[str]) -> set[str]:
@@ -121,9 +119,8 @@ def _summarise(declaration: Declaration, marking: _Marking) -> Hashable:
     constants = (outline(each.type, set) for each in declaration.constants)
     steps = (each.name for each in (*declaration.initial, *declaration.actions))
     properties = (each.name for each in declaration.properties)
-    formulas = (
-        repr(declaration.model) if declaration.temporal else None
-    )  # CPython builds them from the constants
+    # CPython builds the formulas, so they may depend on any constant.
+    formulas = repr(declaration.model) if declaration.temporal else None
     return outline(declaration.state, marking), *constants, *steps, *properties, formulas
 
 

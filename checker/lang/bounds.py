@@ -7,6 +7,8 @@ no effect on a type checker or on a running system.
 
 from __future__ import annotations
 
+from collections.abc import Container
+from string import ascii_lowercase
 from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 from attrs import frozen
@@ -214,6 +216,11 @@ else:
 def is_sampled(model: Any, kind: type[Any]) -> bool:
     """True if requests have a field of this type that has no bounds, so that clients send only some of its values."""
     return any(sampled is kind for _, _, sampled in getattr(model, SAMPLED, ()))
+
+
+def choose_sample_strings(named: Container[str], count: int) -> list[str]:
+    """Return the strings that clients send to stand for all those that the handlers do not name."""
+    return [letter for letter in ascii_lowercase if letter not in named][:count]
 
 
 def may_send_negatives(model: Any) -> bool:

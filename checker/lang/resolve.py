@@ -14,7 +14,6 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Mapping
 from enum import Enum, Flag
 from functools import partial
-from string import ascii_lowercase
 from typing import (
     Annotated,
     Any,
@@ -44,6 +43,7 @@ from checker.lang.bounds import (
     MaxCount,
     MaxLen,
     NamesRequest,
+    choose_sample_strings,
 )
 from checker.lang.errors import MANUAL, Errors, Location, SpecError, plural
 from checker.lang.extensions import RecordSubstitutions
@@ -325,8 +325,7 @@ class Resolver:
     def _text(self, use: _Use) -> EnumType:
         rewrite = self.guesses.rewrite_strings if self.guesses else set
         if use.sampled and use.enumerated:
-            others = [letter for letter in ascii_lowercase if letter not in self._meanings.strings]
-            letters = others[: self._constants[SAMPLE_CONSTANTS[str]]]
+            letters = choose_sample_strings(self._meanings.strings, self._constants[SAMPLE_CONSTANTS[str]])
             return EnumType(text_class(rewrite({*letters, *self._meanings.strings})))
         if use.seen is None:
             raise _unbounded_error(
