@@ -6,10 +6,11 @@ assert check(Raft(nodes=3)).holds
 
 import time
 from collections.abc import Callable, Collection, Sequence
-from functools import cache
+from functools import cache, partial, wraps
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any, cast, get_args
 
+from checker.checking.accepted import apply_acceptance
 from checker.checking.caveats import with_packages
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import skip_consistency_models
@@ -39,7 +40,19 @@ from checker.result.result import Result
 from checker.result.stable_names import with_current_names, with_former_names
 
 
-@with_former_names
+def _publish[**P](run: Callable[P, Result]) -> Callable[P, Result]:
+    """Decorate a function whose first parameter is a model, so that it gives the verdict that a command would."""
+
+    @wraps(run)
+    def public(*args: P.args, **kwargs: P.kwargs) -> Result:
+        model = args[0] if args else kwargs["model"]
+        cls = type(model.model if isinstance(model, Declaration) else model)
+        return apply_acceptance(with_former_names(run)(*args, **kwargs), cls)
+
+    return public
+
+
+@_publish
 @with_watchdog
 def check(
     model: Model[Any] | Declaration,
@@ -62,7 +75,7 @@ def check(
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
     temporal: bool = True,
-    larger_bounds: bool | Collection[str] = False,
+    larger_bounds: bool | Collection[str] | None = None,
     disk: DiskOptions | str | Path | None = None,
     ray: RayOptions | str | None = None,
     unbounded_network: bool = False,
@@ -86,7 +99,8 @@ def check(
 
     `temporal=False` skips temporal properties and the fairness part of refinements. With `larger_bounds`, a
     model that passes is checked again with raised bounds: exhaustively if it is small, else by random walks.
-    `True` raises the bounds that still have their default values; a collection of names raises those bounds.
+    By default that happens if one search would leave a gap: for node classes, goals, instances that `@tolerates`
+    declares, and actions that were not taken. `True` raises the bounds that still have their default values; a collection of names raises those bounds.
     A violation found this way becomes the result, with the constants that expose it. `Result.larger_bounds`
     lists the attempts. They include the instances that `@tolerates` declares and, for a `Cluster` whose
     `max_in_flight` may be raised, searches on an unbounded network. `before_recheck` is called with the passing
@@ -181,7 +195,7 @@ def simulate(
     return _remember(model, attempt(obstacles))
 
 
-@with_former_names
+@_publish
 @with_watchdog
 def prove(
     model: Model[Any],
@@ -245,8 +259,12 @@ def prove(
     return _remember(model, attempt())
 
 
-# Quorate's own code matches results with declarations, so it calls these.
-check_model = with_current_names(check)
+def _without_recheck[**P](run: Callable[P, Result]) -> Callable[P, Result]:
+    return cast("Callable[P, Result]", partial(cast(Any, run), larger_bounds=False))
+
+
+# Quorate's own code matches results with declarations, and asks for a recheck if it wants one, so it calls these.
+check_model = _without_recheck(with_current_names(check))
 simulate_model = with_current_names(simulate)
 prove_model = with_current_names(prove)
 

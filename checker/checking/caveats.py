@@ -1,8 +1,7 @@
 """Builds the notes and warnings of a result. The warnings point out why a pass may prove less than it seems to."""
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
-from inspect import isfunction
+from itertools import groupby
 from typing import Any, cast
 
 from attrs import evolve
@@ -13,7 +12,6 @@ from checker.checking.unexplained import warn_of_few_ids
 from checker.engine.declare import declare
 from checker.engine.network.fields import warn_of_empty_field
 from checker.engine.search.stuttering import hidden_deadlocks
-from checker.frontend.bytecode import names_in
 from checker.frontend.declared import Declaration, Property
 from checker.frontend.display.process_view import ProcessView, format_place
 from checker.frontend.lint import lint
@@ -22,10 +20,9 @@ from checker.frontend.lint.drawn_on_import import DEADLINE, ID, ORDER, TIME, fin
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import has_blocking_process
 from checker.frontend.user_code import list_roots
-from checker.lang import source
 from checker.lang.bounds import MENTIONED, SAMPLED
+from checker.lang.errors import Location
 from checker.lang.model import Model
-from checker.lang.wrappers import as_written
 from checker.library.discovery import is_broken
 from checker.library.packages import list_packages
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
@@ -51,6 +48,7 @@ _IMPORTED_ORDER = (
 
 def add_warnings(result: Result, *warnings: Diagnostic) -> Result:
     """Return a result with further warnings. Its notes list them too."""
+    warnings = locate(warnings, result.places)
     return evolve(result, notes=(*result.notes, *warnings), warnings=(*result.warnings, *warnings))
 
 
@@ -58,14 +56,16 @@ def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
     """Return the warnings about the functions of a spec. Raises SpecError for definite errors."""
     warnings = all_with_code(WarningCode.SUSPICIOUS_CODE, lint(declaration))
     warnings += (*_warn_of_drawn_values(declaration), *_warn_of_inspected_strings(declaration))
-    if (calls := find_blocking_calls(_written_class(declaration))) is None:
-        return warnings
+    return *warnings, *map(_warn_of_blocking_calls, find_blocking_calls(_written_class(declaration)))
+
+
+def _warn_of_blocking_calls(calls: tuple[Location, Location]) -> Diagnostic:
     text = (
         f"blocking calls of a service at {' and '.join(dict.fromkeys(map(format_place, calls)))} are not interleaved. "
         "A plain `def` method is part of its caller's step, so no other process or fault comes between two calls. "
         "Make the methods `async def`, or the process a plain `def`, or put `await step()` between the calls. If they are atomic, make them one method."
     )
-    return *warnings, Diagnostic(WarningCode.BLOCKING_CALLS, text, calls[1])
+    return Diagnostic(WarningCode.BLOCKING_CALLS, text, calls[1])
 
 
 def _warn_of_inspected_strings(declaration: Declaration) -> Iterator[Diagnostic]:
@@ -81,7 +81,8 @@ def _warn_of_inspected_strings(declaration: Declaration) -> Iterator[Diagnostic]
     # More strings are more of the same, like more nodes, unless they have to be ordered around a constant.
     has_constants = any(isinstance(each, str) for each in getattr(model, MENTIONED))
     within_bounds = (Use.COUNTS,) if has_constants else (Use.COUNTS, Use.ORDERS)
-    if found := next((x for x in list_inspections(declaration) if x.use not in within_bounds), None):
+    inspections = [each for each in list_inspections(declaration) if each.use not in within_bounds]
+    for _, (found, *_) in groupby(inspections, lambda each: each.at and (each.at.file, each.at.line)):
         code = f"the code at {format_place(found.at)}" if found.at else "the model"
         text = (
             f"{code} {found.description}. Clients send only a few strings as {' and '.join(fields)}, "
@@ -120,8 +121,14 @@ def _written_class(model: Model[Any] | Declaration) -> type[Any]:
 def declaration_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
     """Return the warnings about the classes of a spec, such as a method that seems to lack a decorator."""
     codes = {"unused/timeout": WarningCode.FAULT_NOT_INJECTED}
+    is_chosen = hasattr(declaration.model, "timeouts")
     warnings = (
-        Diagnostic(codes.get(problem.code, WarningCode.SUSPICIOUS_DECLARATION), problem.what)
+        Diagnostic(
+            codes.get(problem.code, WarningCode.SUSPICIOUS_DECLARATION),
+            problem.what,
+            problem.at,
+            is_chosen=is_chosen,
+        )
         for problem in declaration.diagnostics
     )
     texts = (
@@ -172,7 +179,6 @@ def search_warnings(
     warnings = [warning for finding in exploration.findings for warning in finding.warnings]
     warnings += [warn_of_guess(bound.path, declaration) for bound in exploration.bounds if bound.guessed]
     warnings += warn_of_empty_field(declaration, [prop.name for prop in results])
-    warnings += _warn_of_failed_guards(exploration, results, declaration)
     if exploration.abandoned:
         text = (
             f"{exploration.abandoned:,} behaviours ended early because the generated code could not continue. They may hide a "
@@ -186,30 +192,6 @@ def search_warnings(
     elif not _checks_progress(results) and not _declares_progress(declaration):
         warnings.append(Diagnostic(WarningCode.NO_SOMETIMES, NO_SOMETIMES))
     return [*warnings, *hidden_deadlocks(exploration.stuttering, ProcessView(declaration).title)]
-
-
-def _warn_of_failed_guards(
-    exploration: Exploration, results: Sequence[PropertyResult], declaration: Declaration
-) -> Iterator[Diagnostic]:
-    """A refinement cannot check a step beyond the bounds of both models. Larger bounds usually bring it within them,
-    but not if the action's own guard moves with the bound.
-    """
-    names = [prop.name for prop in results if prop.kind == "refinement" and prop.holds]
-    if not names:
-        return
-    functions = {action.name: as_written(action.function) for action in declaration.actions}
-    for bound in exploration.bounds:
-        function = functions.get(bound.first.partition("(")[0])
-        if not isfunction(function):
-            continue
-        read = names_in(function.__code__)
-        words = re.findall(r"\w+", bound.bound.removeprefix(bound.path))
-        if name := next((x.name for x in declaration.constants if x.name in read and x.name in words), None):
-            text = (
-                f"`{names[0]}` may not have been checked on {bound.first}, which reads `{name}` and still exceeds "
-                f"`{bound.bound}`. The abstract model may have no such state. Correct the guard, or widen the type."
-            )
-            yield Diagnostic(WarningCode.MODEL_LIMIT, text, source.at_function(function))
 
 
 def proof_warnings(declaration: Declaration, result: Result) -> list[Diagnostic]:
@@ -297,7 +279,7 @@ def flag_unexpected_pass(result: Result, model: Model[Any] | Declaration) -> Res
 
     If some of its properties were not checked, add only a note.
     """
-    if not (result.holds and is_broken(type(model.model if isinstance(model, Declaration) else model))):
+    if not (result.has_passed and is_broken(type(model.model if isinstance(model, Declaration) else model))):
         return result
     declaration = model if isinstance(model, Declaration) else declare(model)
     checked = {prop.name for prop in result.properties}
@@ -311,4 +293,4 @@ def flag_unexpected_pass(result: Result, model: Model[Any] | Declaration) -> Res
         f"{marked}, but no property is violated. Its bug may need larger constants, or a property that detects it; if "
         "it is correct, change the docstring."
     )
-    return add_warnings(result, *locate([Diagnostic(WarningCode.BROKEN_VARIANT_PASSED, text)], result.places))
+    return add_warnings(result, Diagnostic(WarningCode.BROKEN_VARIANT_PASSED, text))

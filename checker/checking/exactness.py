@@ -210,26 +210,30 @@ def _check_sharing(
     declaration: Declaration, explored: Explored | None, poll: Callable[[], None]
 ) -> Iterator[Diagnostic]:
     assert declaration.adapter is not None
-    identity_tests = any(problem.code == "lint/identity" for problem in diagnose(declaration))
+    identity_tests = [problem.at for problem in diagnose(declaration) if problem.code == "lint/identity"]
     if is_isolated(declaration) and not identity_tests:
         return
     if (function := declaration.adapter.sharing_step) is not None:
         places = [source.at_class(function) if isinstance(function, type) else source.at_function(function)]
     elif identity_tests:
-        places = []  # the lint has already warned
+        places = identity_tests
     elif explored is not None and explored.engine == "python":
         return  # the adapter has seen every step
     elif not (places := _find_sharing_steps(declaration)):
         return
     from checker.engine.coroutine_replay.sharing import compare_shared_objects  # few models share objects
 
-    if not compare_shared_objects(declaration, poll, tests_identity=identity_tests) and places:
+    if not compare_shared_objects(declaration, poll, tests_identity=bool(identity_tests)):
         at = places[0]
         text = (
             f"{f'the step at {format_place(at)}' if at else 'a step'} may store one object in two places. One "
             "of them may be a global or a constant. The search gives each place a copy, and could not confirm that "
             "no later step changes the object. Store a copy, such as list(x) or copy.deepcopy(x)."
         )
+        if places is identity_tests:
+            text = (
+                "`is` was tested only on samples. The state does not store which equal values are one object."
+            )
         yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
 
 

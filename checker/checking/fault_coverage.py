@@ -1,4 +1,7 @@
-"""Warns of code that handles a fault which the model never injects, and which is therefore never checked."""
+"""Warns of code that handles a fault which the model never injects, and which is therefore never checked.
+
+That is a gap, unless the model has a budget for that fault, and the user has set it to 0.
+"""
 
 from collections.abc import Iterator
 
@@ -19,12 +22,12 @@ def list_uninjected_faults(declaration: Declaration) -> Iterator[Diagnostic]:
         if not (handler.runs_on_timeout and timeouts):
             names = " or ".join(cls.__name__ for cls in handler.classes)
             text = f"the handler for {names} at {format_place(handler.at)} never runs for a fault. {_advise(handler, timeouts)}"
-            yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, handler.at)
+            yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, handler.at, is_chosen=timeouts == 0)
     for process in lowering.processes:
         if process.restart and not crashes:
             text = f"`{process.name}` never restarts. No process crashes; {_enable('crashes', crashes)}."
             at = source.at_function(getattr(lowering.original, process.name))
-            yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
+            yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at, is_chosen=crashes == 0)
 
 
 def _advise(handler: FaultHandler, timeouts: int | None) -> str:

@@ -18,6 +18,7 @@ from checker.checking.caveats import lint_warnings, warn_of_unreached
 from checker.checking.engines import NATIVE_OBSTACLES, is_native_obstacle
 from checker.checking.error_trace import attach_error_trace
 from checker.checking.exactness import check_exactness, reject_approximations, warn_of_untried_orders
+from checker.checking.refinement_bounds import warn_of_unmatched_steps
 from checker.checking.selection import (
     NOT_ASKED,
     Selection,
@@ -221,6 +222,8 @@ def _check(
     if not explored.exploration.violations:
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
         warnings += tuple(warn_of_service_limits(declaration, is_complete=explored.exploration.complete))
+        if refined.mappings and explored.exploration.bounds and options.cut_loops:
+            warnings += tuple(warn_of_unmatched_steps(refined.mappings, meter.poll))
         # Generated code leaves to CPython every step in which an order may matter.
         if explored.engine != "native" or explored.exploration.left_to_python:
             untried = tuple(warn_of_untried_orders(declaration, *(x.abstract for x in refined.mappings)))

@@ -1,10 +1,13 @@
 """The notes and warnings of a model whose coroutines were run: what was replaced, sampled or never exercised."""
 
 import ast
+import builtins
 import re
 from collections import defaultdict
 from collections.abc import Iterator
+from enum import Enum
 from functools import partial
+from inspect import getmodule
 from types import CodeType
 from typing import Any
 
@@ -19,8 +22,9 @@ from checker.engine.reference.clocks import CLOCK, LOCKING_TABLE, find_services
 from checker.frontend.display.process_view import format_place
 from checker.frontend.orders import BUILT_SET
 from checker.frontend.processes import REQUESTED
+from checker.frontend.references import static_value
 from checker.lang import source
-from checker.lang.bounds import Crashes
+from checker.lang.bounds import Crashes, Timeouts
 from checker.lang.errors import Location, SpecError, counted, suggestion
 from checker.lang.owners import Owner, is_spec_file, owner_of
 from checker.lang.processes import Service
@@ -114,18 +118,20 @@ def list_warnings(tabulation: Tabulation, exploration: Exploration) -> Iterator[
                     WarningCode.FAULT_NOT_INJECTED, text, source.at_field(type(context.model), budget.name)
                 )
     marks = {type(budget.mark) for budget in tables.budgets if budget.limit}
+    chosen = {type(budget.mark) for budget in tables.budgets if not budget.limit}
     advice = "declare the constant `timeouts: int = 1`"
     unexpired = [at for at, has_passed in mover.deadlines.items() if not has_passed]
     for at in unexpired:
         text = f"the timeout{f' at {format_place(at)}' if at else ''} expires only if all processes are blocked. No fault is aimed at it; {advice}."
-        yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
+        yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at, is_chosen=Timeouts in chosen)
     if mover.calls and not unexpired:
-        yield from _check_handlers(tables)
+        yield from _check_handlers(tables, is_chosen=Timeouts in chosen)
     restartable = dict.fromkeys(instance.process for instance in tables.instances if instance.restart)
     if Crashes not in marks:
         for name in restartable:
             text = f"`{name}` never restarts. No process crashes; declare the constant `crashes: int = 1`."
-            yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
+            at = source.at_function(getattr(type(context.model), name))
+            yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at, is_chosen=Crashes in chosen)
 
 
 def _check_identity_tests(tables: Tables) -> Iterator[Diagnostic]:
@@ -134,7 +140,10 @@ def _check_identity_tests(tables: Tables) -> Iterator[Diagnostic]:
     for code, node in _list_user_nodes(tables):
         if isinstance(node, ast.Compare) and isinstance(node.ops[0], ast.Is | ast.IsNot):
             sides = [ast.unparse(side) for side in (node.left, node.comparators[0])]
-            is_singleton = any(re.search(r"^(None|True|False|\w+\.[A-Z][A-Z_\d]*)$", side) for side in sides)
+            is_singleton = any(
+                isinstance(side, ast.Constant) or isinstance(_resolve(code, side), Enum)
+                for side in (node.left, node.comparators[0])
+            )
             fields = {name for side in sides for name in re.findall(r"\.(\w+)", side)} & layout.indices.keys()
             snapshots = (
                 snapshot for name in fields - layout.live for snapshot in layout.values[layout.indices[name]]
@@ -145,6 +154,11 @@ def _check_identity_tests(tables: Tables) -> Iterator[Diagnostic]:
                 yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
 
 
+def _resolve(code: CodeType, node: ast.AST) -> Any:
+    """Return the value of a dotted name in the module of a function, however the function spells it."""
+    return static_value(node, (vars(builtins) | getattr(getmodule(code), "__dict__", {})).get)
+
+
 def _list_user_nodes(tables: Tables) -> Iterator[tuple[CodeType, ast.AST]]:
     """Yield the syntax of the user's functions that have run."""
     for code in tables.context.statics.codes.values():
@@ -152,14 +166,13 @@ def _list_user_nodes(tables: Tables) -> Iterator[tuple[CodeType, ast.AST]]:
         yield from ((code, each) for each in (ast.walk(node) if node else ()))
 
 
-def _check_handlers(tables: Tables) -> Iterator[Diagnostic]:
+def _check_handlers(tables: Tables, *, is_chosen: bool) -> Iterator[Diagnostic]:
     """Warn of each handler for a failed call, in the user's code that has run, whose errors nothing raises."""
     raised = {base.__name__ for cls in tables.mover.errors for base in cls.__mro__}
     for code, handler in _list_user_nodes(tables):
         if isinstance(handler, ast.ExceptHandler):
             names = {
-                getattr(each, "id", None) or getattr(each, "attr", "")
-                for each in ast.walk(handler.type or ast.Pass())
+                getattr(_resolve(code, each), "__name__", "") for each in ast.walk(handler.type or ast.Pass())
             }
             if (expected := sorted(names & {"TimeoutError", "ConnectionError"})) and names.isdisjoint(raised):
                 at, name = Location(code.co_filename, handler.lineno), expected[-1]
@@ -168,7 +181,7 @@ def _check_handlers(tables: Tables) -> Iterator[Diagnostic]:
                         f"the handler for {name} at {format_place(at)} never runs for a fault. Declare a constant "
                         f"such as `faults: Annotated[int, Timeouts(raises={name})] = 1`."
                     )
-                    yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
+                    yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at, is_chosen=is_chosen)
 
 
 def _check_labels(tables: Tables) -> Iterator[Diagnostic]:

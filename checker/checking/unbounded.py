@@ -314,7 +314,8 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
         f"not checked: {_format_names(unchecked)}. That needs the search with a bounded network, which found no "
         f"violation in its budget of states. Raise --max-states to finish it, or select properties with --property."
     )
-    return _add_warning(result, text) if unchecked else result
+    warning = Diagnostic(WarningCode.BOUNDED_NETWORK, text, is_chosen=unchecked == [DEADLOCK])
+    return add_warnings(result, warning) if unchecked else result
 
 
 def _with_a_crash(subject: Subject) -> Subject:

@@ -11,12 +11,15 @@ from checker.checking.caveats import add_warnings, flag_unexpected_pass
 from checker.checking.one_check import run_check
 from checker.checking.plan.larger_bounds import check_by_plan
 from checker.checking.plan.larger_instances import list_free, require_valid_claims
+from checker.checking.plan.unrun_code import list_untaken
 from checker.engine.search.options import CheckOptions
 from checker.engine.simulation.first_messages import make_room_to_start
 from checker.frontend.declared import Declaration
+from checker.lang.claims import find_claims
 from checker.lang.cluster import Cluster
 from checker.lang.goals import Goal, list_applicable_goals, list_goals
 from checker.lang.model import Model
+from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.result import Result
 
@@ -24,10 +27,16 @@ from checker.result.result import Result
 def check_with_recheck(
     model: Model[Any] | Declaration,
     options: CheckOptions,
-    larger_bounds: bool | Collection[str] = False,
+    larger_bounds: bool | Collection[str] | None = False,
     before_recheck: Callable[[Result], None] | None = None,
 ) -> Result:
     """Check a model. `checker.api.check` documents the arguments and the errors."""
+    if larger_bounds is None:
+        if not _needs_recheck(model):
+            result = check_with_recheck(model, options)
+            if not list_untaken(result):
+                return result
+        larger_bounds = True
     if isinstance(model, Model):
         require_valid_claims(model)
         if "max_in_flight" in list_free(model, larger_bounds or True):  # the user has not chosen it
@@ -44,23 +53,31 @@ def check_with_recheck(
         result = check_with_unbounded_network(model, options, check_bounded)
     else:
         result = check_bounded(model, options, before_recheck=before_recheck)
-    return flag_unexpected_pass(_warn_of_skipped_goals(result, goals), model)
+    is_chosen = not larger_bounds or bool(options.disk or options.ray)
+    return flag_unexpected_pass(_warn_of_skipped_goals(result, goals, is_chosen=is_chosen), model)
 
 
-def _warn_of_skipped_goals(result: Result, goals: Collection[str]) -> Result:
+def _needs_recheck(model: Model[Any] | Declaration) -> bool:
+    """True if the first search would leave out goals, declared instances or the coverage of node classes."""
+    cls = type(model)
+    return isinstance(model, Model) and bool(list_goals(cls) or find_claims(cls)[1] or parts_of(cls))
+
+
+def _warn_of_skipped_goals(result: Result, goals: Collection[str], *, is_chosen: bool) -> Result:
     """Add a warning to a pass if the simulator has not run, or was interrupted."""
     checked = {prop.name for prop in (*result.properties, *result.goals)}
     skipped = [name for name in goals if name not in checked]
-    if not result.holds or not skipped:
+    if not result.has_passed or not skipped:
         return result
     names = ", ".join(f"`{name}`" for name in skipped)
     subject = f"the goal {names} was" if len(skipped) == 1 else f"the goals {names} were"
-    text = (
-        f"{subject} not checked. Only the recheck does that, and it did not finish or did not run. Run "
-        "`quorate check` without --no-larger-bounds (in Python, pass larger_bounds=True). To skip goals, add "
-        "--no-temporal (temporal=False)."
+    reason = (
+        "Only the recheck does that, and an option turned it off."
+        if is_chosen
+        else "Give the check more time."
     )
-    return add_warnings(result, Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=skipped[0]))
+    text = f"{subject} not checked. {reason} To skip goals, add --no-temporal (temporal=False)."
+    return add_warnings(result, Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, None, skipped[0], is_chosen))
 
 
 def _select_goals(

@@ -91,7 +91,7 @@ def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options
         return search(start)
 
     second = search_with_widening(search_paused, start_meter, options, BLOCKING_STATES)
-    if second.holds or second.violated or not kinds <= {"deadlock"}:
+    if second.has_passed or second.violated or not kinds <= {"deadlock"}:
         return second
     text = (
         f"only the behaviours without a pause of the clock were covered. The search with pauses was abandoned"

@@ -16,6 +16,7 @@ import click
 from attrs import evolve
 
 from checker import api
+from checker.checking.accepted import apply_acceptance
 from checker.checking.plan.background import owning_process
 from checker.checking.plan.recheck import on_passes
 from checker.cli.output import Destination
@@ -152,7 +153,7 @@ def _load_and_check(
             at=on_command_line("--save-trace"),
         )
     model: Any = instantiate(find(spec), constants)
-    title = None
+    title, cls = None, type(model)
     if without is not None:
         from checker.tools.assumptions.relax import without as relaxed
 
@@ -161,7 +162,7 @@ def _load_and_check(
     before()
     cache = None if dependencies is None else _new_cache(spec, model, options, dependencies)
     if cache is not None and (cached := cache.find()) is not None:
-        return cached, False
+        return apply_acceptance(cached, cls), False
     started = time.monotonic()
     with (
         watching() as watch,
@@ -204,7 +205,7 @@ def _load_and_check(
         cache.keep(result)
     searching_s = time.monotonic() - started - sum(seconds.values())
     phases = ("compiling", seconds["compiling"]), ("search", searching_s), ("recheck", seconds["recheck"])
-    return evolve(result, phases=phases), watch.pressed
+    return apply_acceptance(evolve(result, phases=phases), cls), watch.pressed
 
 
 @contextmanager
@@ -274,7 +275,9 @@ def _search_past_violation(
 
 def _new_cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies) -> VerdictCache:
     relevant = {
-        name: value for name, value in options.items() if name not in (*OUTPUT_OPTIONS, "brief", "no_cache")
+        name: value
+        for name, value in options.items()
+        if name not in (*OUTPUT_OPTIONS, "brief", "no_cache", "accept")
     }
     return VerdictCache(spec, model, relevant, dependencies)
 

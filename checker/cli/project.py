@@ -19,7 +19,7 @@ import click
 from attrs import evolve, frozen
 from click.core import ParameterSource
 
-from checker.files.toml import read_toml
+from checker.files.toml import candidate_files, read_toml
 from checker.lang.errors import CallError, Location, suggestion
 
 FILE = "pyproject.toml"
@@ -42,7 +42,7 @@ OPTIONS = (
 )
 """The keys that correspond to the `quorate check` options of the same name."""
 
-KEYS = ("constants", "properties", *OPTIONS)
+KEYS = ("constants", "properties", "accept", *OPTIONS)
 """The keys allowed for a single spec, and at the top of the table as defaults for all specs."""
 
 
@@ -93,16 +93,6 @@ def entries(file: Path, command: click.Command) -> list[tuple[str, Mapping[str, 
     return _Project(file, click.Context(command), {}).requests()
 
 
-def candidate_files() -> list[Path]:
-    """Return the paths at which pyproject.toml is searched for, from the current folder up to the first that exists."""
-    here, files = Path.cwd(), []
-    for folder in (here, *here.parents):
-        files.append(folder / FILE)
-        if files[-1].is_file():
-            break
-    return files
-
-
 @frozen
 class _Project:
     file: Path
@@ -114,6 +104,8 @@ class _Project:
         if table is None:
             return []
         self._validate_keys(table, ("specs", *KEYS))
+        if table.keys() == {"accept"}:
+            return []
         specs = table.get("specs")
         if not isinstance(specs, list) or not specs:
             raise self._error("specs", "`specs` must be a list of specs", 'Write specs = ["specs/lock.py"].')
@@ -181,6 +173,10 @@ class _Project:
             return key, tuple(
                 FileConstant(f"{name}={_text(item)}", self._at(name, spec)) for name, item in value.items()
             )
+        if key == "accept":
+            from checker.checking.accepted import parse_codes
+
+            return key, tuple(parse_codes(value, self.file))
         if key == "properties":
             if not isinstance(value, list) or not value or not all(isinstance(item, str) for item in value):
                 raise self._error(key, "`properties` must be a list of names", 'Write ["mutual_exclusion"].')

@@ -139,6 +139,7 @@ def command(
         require_savable(type(model), Path(save_lemmas))
 
     from checker.api import prove_model
+    from checker.checking.accepted import apply_acceptance
 
     with watching_proof() as watch:
         result: Result = prove_model(
@@ -158,6 +159,7 @@ def command(
             progress=watch.sink,
             stopped=watch.stopped,
         )
+    result = apply_acceptance(result, type(model))
     skip_collection_at_exit()
     if result.proof is not None:
         result = evolve(result, proof=evolve(result.proof, lemma_file=save_lemmas))

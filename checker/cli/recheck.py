@@ -22,8 +22,8 @@ from rich.console import Console
 
 from checker.cli import main as run_command
 from checker.cli.app import EXIT_BROKEN_PIPE, EXIT_UNKNOWN
-from checker.cli.project import candidate_files
 from checker.cli.streams import loaded, reports, tuning_collector
+from checker.files.toml import candidate_files
 from checker.frontend.display.escaping import escape
 from checker.library.dependencies import observers
 from checker.library.imports import is_own

@@ -162,7 +162,7 @@ def _format_verdict(result: Result) -> str:
         return f"Violated: {names}."
     if result.exit_code == 0:
         return f"Every property holds{counts}."
-    return f"Not decided: {result.stopped or result.verdict}. Nothing was violated{counts}."
+    return f"Not decided: {result.stopped or ('see the gaps' if result.gaps else result.verdict)}. Nothing was violated{counts}."
 
 
 def _list_notes(result: Result) -> list[str]:

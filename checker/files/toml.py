@@ -3,6 +3,7 @@
 import re
 import tomllib
 from os import PathLike
+from pathlib import Path
 from typing import Any
 
 from checker.files.limits import MAX_DEPTH, TOO_DEEP, TOO_MANY_DIGITS, OverLimit, check_value
@@ -14,6 +15,16 @@ _DEEP_KEY = re.compile(
     rf"""(?:\.[ \t]*+(?:[\w-]++|"(?:[^"\\\n]++|\\.)*+"|'[^'\n]*+')[ \t]*+){{{MAX_DEPTH}}}"""
 )
 """Matches a dotted key with too many parts, for which tomllib would need quadratic time and memory."""
+
+
+def candidate_files() -> list[Path]:
+    """Return the paths at which pyproject.toml is searched for, from the current folder up to the first that exists."""
+    here, files = Path.cwd(), []
+    for folder in (here, *here.parents):
+        files.append(folder / "pyproject.toml")
+        if files[-1].is_file():
+            break
+    return files
 
 
 def read_toml(path: str | PathLike[str]) -> dict[str, Any]:

@@ -1,11 +1,34 @@
 """Records which parts of the user's code run, down to one arm of a conditional expression."""
 
+import ast
+import sys
 from collections.abc import Hashable, Iterator, Mapping
 from contextlib import contextmanager
+from functools import cache
 from types import CodeType, FrameType
 from typing import Any
 
+from checker.lang.source import nested_code
 from checker.lang.tracing import get_tracer, set_tracer
+
+
+def find_instructions(function: CodeType, node: ast.stmt | ast.expr) -> dict[CodeType, frozenset[int]]:
+    """Return the offsets of the instructions within the source of a node. A declaration has none."""
+    first, last = (node.lineno, node.col_offset), (node.end_lineno or 0, node.end_col_offset or 0)
+    offsets = {
+        code: frozenset(
+            2 * index
+            for index, (line, end_line, column, end_column) in enumerate(code.co_positions())
+            if line
+            and (
+                line == first[0]
+                if column is None  # as with `python -X no_debug_ranges`
+                else first <= (line, column) and (end_line or 0, end_column or 0) <= last
+            )
+        )
+        for code in nested_code(function)
+    }
+    return {code: each for code, each in offsets.items() if each}
 
 
 class CodeTracer:
@@ -42,3 +65,30 @@ class CodeTracer:
             yield
         finally:
             set_tracer(previous)
+
+    @contextmanager
+    def monitoring(self) -> Iterator[None]:
+        """Watch all threads, at almost no cost: CPython reports each instruction only once."""
+        codes = [*{id(code): code for part in self.unrun for code in self._codes[part]}.values()]
+        tool, event = _reserve_tool(), sys.monitoring.events.INSTRUCTION
+
+        def record(code: CodeType, offset: int) -> object:
+            self.unrun.difference_update(self._at.get((id(code), offset), ()))
+            return sys.monitoring.DISABLE
+
+        sys.monitoring.register_callback(tool, event, record)
+        try:
+            for code in codes:
+                sys.monitoring.set_local_events(tool, code, event)
+            yield
+        finally:
+            for code in codes:
+                sys.monitoring.set_local_events(tool, code, 0)
+
+
+@cache
+def _reserve_tool() -> int:
+    """Ids 3 and 4 are not reserved for debuggers, coverage, profilers or optimisers."""
+    tool = next(each for each in (3, 4, 5, 2, 1, 0) if sys.monitoring.get_tool(each) is None)
+    sys.monitoring.use_tool_id(tool, "quorate coverage")
+    return tool

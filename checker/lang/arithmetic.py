@@ -66,6 +66,13 @@ def evaluate_bound(bound: Bound, constants: Mapping[str, Any], place: Place) -> 
     return value
 
 
+def select_branch(bound: Bound, constants: Mapping[str, Any]) -> Bound:
+    """Return the branch that applies of a valid bound such as "a if flag else b", since a report should show only that."""
+    if isinstance(bound, str) and isinstance(node := ast.parse(bound, mode="eval").body, ast.IfExp):
+        return ast.unparse(node.body if _evaluate_node(node.test, constants) else node.orelse)
+    return bound
+
+
 def evaluate_condition(condition: str, constants: Mapping[str, Any], place: Place) -> bool:
     """Evaluate a Boolean expression over the constants."""
     return bool(evaluate_constant(condition, constants, place))

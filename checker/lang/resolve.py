@@ -31,7 +31,7 @@ import attrs
 from attrs import evolve, frozen
 
 from checker.lang import source
-from checker.lang.arithmetic import evaluate_bound
+from checker.lang.arithmetic import evaluate_bound, select_branch
 from checker.lang.bounds import (
     EXTRA_IDS,
     SAMPLE_CONSTANTS,
@@ -553,7 +553,7 @@ class Resolver:
                         instead="Write a limit of 0 or more; you can use max(0, ...) in the expression.",
                         at=place.where(),
                     )
-                limits[mark.limit] = value
+                limits[select_branch(mark.limit, self._constants)] = value
         text = ", ".join(map(str, limits)) if any(isinstance(limit, str) for limit in limits) else ""
         return min(limits.values(), default=None), f"min({text})" if text and len(limits) > 1 else text
 

@@ -405,7 +405,7 @@ class _AnySize:
         if is_abstraction(self.request.declaration.model):
             return None
         result = proof_of(evolve(self.request, plan=Plan("induction", None, find_lemmas=False)), self.session)
-        return result if result.holds and not result.limits else None
+        return result if result.has_passed and not result.limits else None
 
     def _list_failures(self) -> tuple[InductionFailure, ...]:
         """Return counterexamples to induction. If the lemmas that were found fail at other sizes, ignore them."""

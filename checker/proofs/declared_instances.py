@@ -38,4 +38,4 @@ def warn_of_unproved_claims(model: Model[Any], result: Result) -> Iterator[Diagn
             text = (
                 f"the proof keeps {kept}, but @tolerates claims more. To cover that claim, add `{options}`."
             )
-            yield Diagnostic(WarningCode.CLAIM_NOT_PROVED, text)
+            yield Diagnostic(WarningCode.CLAIM_NOT_CHECKED, text)

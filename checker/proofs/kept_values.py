@@ -25,7 +25,7 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
     is_general = any(
         prop.verdict.evidence is Evidence.PROVED_ANY
         for prop in result.properties
-        if prop.kind != "lemma" or result.holds
+        if prop.kind != "lemma" or result.has_passed
     )
     if proof is None or result.violated or not is_general:
         return

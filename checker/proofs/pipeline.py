@@ -8,6 +8,7 @@ from attrs import evolve, frozen
 from checker.checking.caveats import flag_unexpected_pass, lint_warnings, proof_warnings
 from checker.checking.lowered_only import require_lowered
 from checker.checking.python_search import search_by_python
+from checker.checking.refinement_bounds import warn_of_unmatched_steps
 from checker.checking.selection import only_safety, select
 from checker.checking.task import Task
 from checker.engine.search.budget import Budget
@@ -69,6 +70,11 @@ def run_proof(
     else:
         result = proof_of(request, session)
     result = _add_caveats(result, notes, (*lints, *proof_warnings(declaration, result), *warnings))
+    if request.refined and result.limits and result.has_passed:
+        poll = request.search.with_budget(timeout_s=session.seconds_left()).start_meter().poll
+        result = _add_caveats(
+            result, (), (*warn_of_unmatched_steps(request.refined.mappings.values(), poll),)
+        )
     result = search_beyond_proof(request, session, result)
     result = withdraw_if_sampled(declaration, result, any_size=any_size)
     if options.recheck:

@@ -103,6 +103,8 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         "notes": list(result.notes),
         "warnings": list(result.warnings),
         "diagnostics": [_encode_diagnostic(each) for each in (result.stopped, *result.notes) if each],
+        "gaps": [_encode_diagnostic(each) for each in result.gaps],
+        "accepted": [_encode_diagnostic(each) for each in result.accepted],
         "not_native": result.not_native,
         "unfinished": None if result.unfinished is None else _encode_unfinished(result.unfinished),
         "larger_bounds": larger_data(result.larger_bounds),

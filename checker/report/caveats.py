@@ -2,21 +2,30 @@
 
 from collections.abc import Sequence
 
+from checker.frontend.display.process_view import format_place
 from checker.report.larger import describe_coverage, describe_larger_bounds
 from checker.report.unfinished import outlook
 from checker.result.diagnostics import DETAIL_CODES, PASS_CODES, SPEED_CODES, Diagnostic, NoteCode, with_code
 from checker.result.result import Result
+
+GAP = "gap"
 
 MAX_BOUNDS = 2
 """Maximum number of bounds that a short report describes. Of more, it names only the fields."""
 
 
 def label_notes(
-    notes: Sequence[str], *, verbose: bool = False, has_failed: bool = False, is_unfinished: bool = False
+    notes: Sequence[str],
+    *,
+    verbose: bool = False,
+    has_failed: bool = False,
+    is_unfinished: bool = False,
+    may_pass: bool = True,
 ) -> list[tuple[str, str]]:
     """Return the notes that a user can act on as (label, text) pairs, warnings first; with `verbose`, all.
 
-    A note is shown unless its code is known not to matter. A plain string is always shown.
+    A note is shown unless its code is known not to matter. A plain string is always shown. A gap is labelled as one only
+    if it keeps the result from passing.
     """
     hidden = DETAIL_CODES | (PASS_CODES if has_failed else set()) | (set() if is_unfinished else SPEED_CODES)
 
@@ -25,8 +34,28 @@ def label_notes(
 
     coded = dict.fromkeys(with_code(NoteCode.OTHER, note) for note in notes)
     shown = [note for note in coded if verbose or matters(note)]
-    pairs = [("note" if isinstance(note.code, NoteCode) else "warning", note) for note in shown]
-    return sorted(pairs, key=lambda pair: pair[0] == "note")
+    gaps = [note for note in shown if note.is_gap and may_pass and not has_failed]
+    pairs = [("note" if isinstance(x.code, NoteCode) else "warning", x) for x in shown if x not in gaps]
+    return [
+        *((GAP, _with_place(gap)) for gap in gaps),
+        *sorted(pairs, key=lambda pair: pair[0] == "note"),
+        *_advise(gaps),
+    ]
+
+
+def _with_place(warning: Diagnostic) -> Diagnostic:
+    """Put the line first, since that is where a comment accepts the warning."""
+    place = format_place(warning.at) if warning.at else ""
+    return warning if place in warning else Diagnostic(warning.code, f"{place}: {warning}", warning.at)
+
+
+def _advise(gaps: Sequence[Diagnostic]) -> list[tuple[str, str]]:
+    return [("To accept a gap", f"add `# quorate: accept[{gap.code.value}]` to its line") for gap in gaps[:1]]
+
+
+def list_accepted(warnings: Sequence[Diagnostic]) -> list[tuple[str, str]]:
+    """Return the first sentence of each warning that the user has accepted."""
+    return [("accepted", f"{_with_place(x).summary} [{x.code.value}]") for x in warnings]
 
 
 def append_code(warning: str) -> str:
@@ -44,7 +73,7 @@ def list_caveats(result: Result, *, verbose: bool = False) -> list[tuple[str, st
     caveats += label_notes(
         notes, verbose=verbose, has_failed=bool(result.violated), is_unfinished=bool(result.stopped)
     )
-    return caveats + outlook(result)
+    return caveats + list_accepted(result.accepted) + outlook(result)
 
 
 def list_caveats_with_coverage(result: Result) -> list[tuple[str, str]]:

@@ -9,11 +9,12 @@ from checker.frontend.display.escaping import escape
 from checker.lang.errors import Location, Problem, QuorateError, counted
 from checker.report import junit, text
 from checker.report.behaviour import size_of
-from checker.report.caveats import cache_note, list_caveats_with_coverage
+from checker.report.caveats import GAP, cache_note, list_caveats_with_coverage
 from checker.report.evidence import list_wordings, summarise_limits
 from checker.report.findings import WIDTH, Finding, Level, Report, build_junit_suite, place
 from checker.report.trace import wrapped
 from checker.report.verdict_line import fit_verdict_line
+from checker.result.diagnostics import Diagnostic
 from checker.result.result import Evidence, PropertyResult, Result
 
 if TYPE_CHECKING:
@@ -263,9 +264,10 @@ def _list_caveats(checked: Checked) -> Iterator[Finding]:
         why = "--strict or --strict-bounds rejects this pass because of a warning or a reached bound"
         yield Finding(subject, junit.STRICT, "error", "not accepted", why, file, line)
     for label, message in list_caveats_with_coverage(result):
-        level: Level = "warning" if label == "warning" else "note"
+        level: Level = "error" if label == GAP else "warning" if label == "warning" else "note"
         about_run = (label, message) in cache_note(result)
-        yield Finding(subject, label, level, label, message, file, line, about_run=about_run)
+        at = place(message.at) if isinstance(message, Diagnostic) and message.is_gap else (file, line)
+        yield Finding(subject, label, level, label, message, *at, about_run=about_run)
 
 
 def headline(outcomes: Sequence[SpecOutcome], *, with_names: bool = True) -> str:

@@ -12,7 +12,7 @@ from checker.frontend.display.process_view import format_place
 from checker.frontend.display.show import show
 from checker.lang.errors import counted
 from checker.report.behaviour import reason_lines, size_of, trace_lines, violation_lines
-from checker.report.caveats import label_notes, summarise_bounds
+from checker.report.caveats import label_notes, list_accepted, summarise_bounds
 from checker.report.larger import Row, list_instances, table_lines
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.text import WIDTH, label_lines
@@ -173,7 +173,13 @@ def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
             texts.append(
                 f"the new version can behave differently after {counted(diff.only_new.steps, 'step')}; --verbose shows how"
             )
-    return notes + label_notes([*texts, *diff.warnings], verbose=verbose, has_failed=bool(diff.lost))
+    notes += label_notes(
+        [*texts, *diff.warnings],
+        verbose=verbose,
+        has_failed=bool(diff.lost),
+        may_pass=not (diff.lost or diff.is_unchanged),
+    )
+    return notes + list_accepted(diff.accepted)
 
 
 def describe_restriction(action: str) -> str:

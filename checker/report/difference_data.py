@@ -44,6 +44,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             **({"not_lowered": diff.not_lowered} if diff.not_lowered else {}),
             **({"old_stopped": diff.old_stopped} if diff.old_stopped else {}),
             "warnings": [{"code": warning.code.value, "message": str(warning)} for warning in diff.warnings],
+            "accepted": [{"code": warning.code.value, "message": str(warning)} for warning in diff.accepted],
             "only_new": _encode_side(diff.only_new),
             "only_old": _encode_side(diff.only_old),
             "properties": [_encode_property(item) for item in diff.properties],

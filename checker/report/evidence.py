@@ -22,17 +22,28 @@ def list_wordings(result: Result, exit_code: int) -> list[str]:
         names = _join([prop.name for prop in result.violated], ", ")
         count, verb = counted(len(violations), "property"), "are" if len(violations) > 1 else "is"
         return [_join(violations, "; "), f"{names} {verb} violated", f"{count} {verb} violated"]
+    if result.gaps and result.has_passed:
+        gaps = counted(len(result.gaps), "gap")
+        return [
+            f"no violation, but {summarise_limits(result.gaps)}",
+            f"no violation, but the check has {gaps}",
+        ]
     head = _describe_pass(result) if result.holds else _describe_undecided(result)
     brief = str(result.verdict) if result.holds else "no violation was found"
     if result.holds and result.limits and result.verdict.evidence is not Evidence.WITHIN_BOUNDS:
         head, brief = f"{head} within bounds", f"{brief} within bounds"
     strict = "rejected by --strict[-bounds]; " if exit_code != result.exit_code else ""
-    head, brief = strict + head, strict + brief
+    faults = _describe_missing_faults(result)
+    head, brief = strict + head + faults, strict + brief + faults
     notes = "".join(f"; {text}" for text in _list_limits(result))
     warnings = f"; {counted(len(result.warnings), 'warning')}" if result.warnings else ""
     limits = summarise_limits(result.warnings)
     named, above = warnings + (f" ({limits})" if limits else ""), "; limits above" if notes else ""
-    heads = head + _count_states(result), head, brief if limits and result.holds else head
+    heads = (
+        head.removesuffix(faults) + _count_states(result) + faults,
+        head,
+        brief if limits and result.holds else head,
+    )
     shorter = head + notes, head + above, brief + above
     fullest = [text + notes + named for text in heads] + ([f"{strict}{limits}"] if limits and strict else [])
     return [*fullest, *(text + warnings for text in shorter)]
@@ -47,11 +58,29 @@ def _list_limits(result: Result) -> Iterator[str]:
         yield "temporal properties were not checked" if result.proof is None else "progress is not proved"
     if result.goals and all(result.goals):
         yield "progress is sampled"
+    if result.accepted:
+        yield f"{len(result.accepted)} accepted"
+
+
+def _describe_missing_faults(result: Result) -> str:
+    """Return a clause if no instance of a cluster that passes has crashes, or none loses messages."""
+    instances = [
+        dict(result.constants),
+        *(dict(x.constants) for x in result.larger_bounds if x.outcome != "skipped"),
+    ]
+    if not result.holds or result.of_real_nodes or not {"crashes", "lossy", "fifo"} <= instances[0].keys():
+        return ""
+    missing = [
+        word
+        for name, word in (("crashes", "crashes"), ("lossy", "loss"))
+        if not any(x.get(name) for x in instances)
+    ]
+    return f", without {' or '.join(missing)}" if missing else ""
 
 
 def summarise_limits(warnings: Iterable[Diagnostic]) -> str:
     """Return the first sentence of each warning that a limit of the checker may hide a bug."""
-    sentences = (text.partition(". ")[0].removesuffix(".") for text in warnings if text.code in LIMIT_CODES)
+    sentences = (text.summary for text in warnings if text.code in LIMIT_CODES)
     return _join(list(dict.fromkeys(sentences)), "; ")
 
 
@@ -63,10 +92,12 @@ def _describe_violation(prop: PropertyResult) -> str:
 
 
 def _describe_pass(result: Result) -> str:
-    count = len(result.properties)
+    count = sum(prop.kind != "sometimes" for prop in result.properties)
     holding = f"{counted(count, 'property')} {'holds' if count == 1 else 'hold'}"
     if result.goals and not count:
         return f"{counted(len(result.goals), 'goal')} checked"
+    if result.properties and not count:
+        return f"{counted(len(result.properties), '`sometimes` property')} reached, {result.verdict}"
     if result.proof is not None and _skips_temporal(result) and _proves_safety(result):
         return f"safety is {result.verdict}"
     return f"{holding if count else 'no property was checked'}, {result.verdict}"

@@ -26,7 +26,7 @@ from checker.result.proof import InductionFailure
 from checker.result.result import Evidence, PropertyResult, Result
 
 STRICT = "no_reservations"
-"""The name of the extra test case that fails when --strict or --strict-bounds rejects a pass."""
+"""The name of the extra test case that fails when a gap, --strict or --strict-bounds rejects a pass."""
 
 _NOT_XML = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\ud800-\udfff\ufffe\uffff]")
 
@@ -44,7 +44,7 @@ def suite(result: Result, exit_code: int | None = None) -> ET.Element:
     """Create the test suite for one result."""
     cases = [_build_property_case(result, prop) for prop in result.properties]
     cases = cases or [_build_exploration_case(result)]
-    if exit_code not in (None, result.exit_code):
+    if exit_code not in (None, result.exit_code) or (result.gaps and result.has_passed):
         cases.append(_build_strict_case(result))
     element = build_suite(result.spec + format_constants(result), cases, f"{result.seconds:.3f}")
     element.attrib.update(_build_file_attribute(result))

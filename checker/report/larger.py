@@ -36,7 +36,7 @@ def list_instances(result: Result) -> list[Row]:
         name: show(value) for name, value in sorted(result.constants) if name in _format_faults(cluster)
     }
     base = {name: show(value) for name, value in result.constants if name in varied - faults.keys()} | faults
-    outcome = "not finished" if result.stopped else "holds" if result.holds else "no violation"
+    outcome = "not finished" if result.stopped else "holds" if result.has_passed else "no violation"
     rows = [Row(base | _format_faults(cluster), outcome + _format_exceptions(cluster))]
     is_cut = any(not (each.constants or each.unbounded or each.sample) for each in attempts)
     if cluster and cluster.bounded and not is_cut:  # a bounded search took the exceptions
@@ -49,6 +49,30 @@ def list_instances(result: Result) -> list[Row]:
         if row not in rows:
             rows.append(row)
     return rows + ([_merge_simulated(simulated, result)] if simulated else [])
+
+
+def abridge_instances(result: Result) -> list[Row]:
+    """Return the rows of a short report. After a pass, it omits those that another covers, and optional ones that did not end."""
+    rows = list_instances(result)
+    if not result.has_passed:
+        return rows
+
+    def covers(wide: Row, narrow: Row) -> bool:
+        pairs = ((name, wide.values.get(name, ""), value) for name, value in narrow.values.items())
+        return (
+            wide.outcome in ("holds", narrow.outcome)
+            and narrow.outcome.startswith("holds")
+            and all(
+                a == b
+                or (name != "nodes" and b.isdigit() and (a == "any" or (a.isdigit() and int(a) > int(b))))
+                for name, a, b in pairs
+            )
+        )
+
+    kept = [x for x in rows[1:] if x.outcome != "not finished" or result.unfinished_claims]
+    return rows[:1] + [
+        row for row in kept if not any(other is not row and covers(other, row) for other in kept)
+    ]
 
 
 def _format_faults(size: ClusterSize | None) -> dict[str, str]:
@@ -169,7 +193,9 @@ def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str,
         if attempt.is_smaller or (attempt.unbounded and is_complete and not attempt.constants):
             options = ["--unbounded-network"] if attempt.unbounded else []
             return [("This finishes", format_command("check", [attempt], *options))]
-    for attempt in () if result.violated or result.stopped else result.larger_bounds:
+    for attempt in (
+        () if result.violated or result.stopped or not result.unfinished_claims else result.larger_bounds
+    ):
         if (
             attempt.outcome == "not finished"
             and attempt.sample is None

@@ -17,7 +17,7 @@ from checker.frontend.display.show import show
 from checker.lang.errors import counted
 from checker.report.behaviour import reason_lines, trace_lines, violation_lines
 from checker.report.caveats import append_code, list_caveats, summarise_bounds
-from checker.report.larger import list_instances, suggest_command, table_lines
+from checker.report.larger import abridge_instances, list_instances, suggest_command, table_lines
 from checker.report.layout import GAP, lines_of, table_of, to_text
 from checker.report.proof import brief_proof_lines, failures_of, next_lines, proof_parts
 from checker.report.trace import Line, line, wrapped
@@ -77,7 +77,7 @@ def render_brief(
 
     `arguments` are the spec and the assignments of the command line. With them, the next command is suggested.
     """
-    rows = list_instances(result)
+    rows = abridge_instances(result)
     lines = _format_heading(result, width, omitted=rows[0].values if rows else ())
     if result.violated:
         lines += _format_violations(result, width)
@@ -204,7 +204,7 @@ def _format_outcome(prop: PropertyResult, result: Result) -> str:
         return str(prop.verdict) if is_explained or not prop.evidence else f"{prop.verdict} ({prop.evidence})"
     if prop.kind == "sometimes":
         return "reached"
-    return "holds" if prop.verdict == result.verdict else f"holds ({prop.verdict})"
+    return "holds" if prop.verdict == result.verdict or result.gaps else f"holds ({prop.verdict})"
 
 
 def _build_property_table(properties: Sequence[PropertyResult], title: str, width: int) -> RenderableType:
@@ -316,8 +316,8 @@ def label_lines(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
     for label, text in notes:
         if label == TO_RESUME:  # not wrapped, so that it can be pasted
             lines.append(line(escape(f"{label}: {text}"), "yellow"))
-        elif label == "warning":
-            lines += wrapped(f"warning: {append_code(text)}", width, 0, "bold yellow")
+        elif label in ("warning", "gap"):
+            lines += wrapped(f"{label}: {append_code(text)}", width, 0, "bold yellow")
         else:
             lines += wrapped(f"{label}: {text}", width, 0, "yellow")
     return lines

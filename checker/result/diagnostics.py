@@ -4,6 +4,7 @@ Logic reads the `code` of a diagnostic and never its text, so rewording a messag
 gives the meaning and the remedy of every code. Errors have codes of their own: see `checker.lang.errors.Problem`.
 """
 
+import re
 from collections.abc import Iterable
 from enum import Enum
 from typing import Any, Literal
@@ -31,7 +32,7 @@ class StopReason(Enum):
 
 
 class WarningCode(Enum):
-    """Why a pass may mean less than it seems to. With `--strict`, any warning makes a pass inconclusive."""
+    """Why a pass may mean less than it seems to. A gap makes it inconclusive, and with `--strict` any warning does."""
 
     NO_PROPERTIES = "no-properties"
     NO_SOMETIMES = "no-sometimes"
@@ -65,31 +66,44 @@ class WarningCode(Enum):
     BROKEN_PROOF = "broken-proof"
     GOAL_NOT_CHECKED = "goal-not-checked"
     CLAIM_NOT_CHECKED = "claim-not-checked"
+    CODE_NOT_RUN = "code-not-run"
+    END_NOT_CHECKED = "end-not-checked"
     RECHECK_INCOMPLETE = "recheck-incomplete"
     OTHER = "other-warning"
 
 
-LIMIT_CODES = frozenset(
+GAP_CODES = frozenset(
     {
-        WarningCode.GUESSED_BOUND,
-        WarningCode.CLOCK_HORIZON,
+        WarningCode.BEHAVIOURS_ABANDONED,
         WarningCode.BLOCKING_CALLS,
-        WarningCode.NO_EXPIRY,
-        WarningCode.FAULT_NOT_INJECTED,
-        WarningCode.NOT_REPLAYED,
-        WarningCode.MODEL_LIMIT,
-        WarningCode.ORDER_DEPENDENT_CHOICE,
         WarningCode.BOUNDED_NETWORK,
-        WarningCode.SMALLER_INSTANCE,
+        WarningCode.CLAIM_NOT_CHECKED,
+        WarningCode.CLOCK_HORIZON,
+        WarningCode.CODE_NOT_RUN,
         WarningCode.EMPTY_NETWORK_FIELD,
-        WarningCode.CLAIM_NOT_PROVED,
-        WarningCode.SAMPLED,
-        WarningCode.BROKEN_PROOF,
+        WarningCode.END_NOT_CHECKED,
+        WarningCode.FAULT_NOT_INJECTED,
         WarningCode.GOAL_NOT_CHECKED,
-        WarningCode.RECHECK_INCOMPLETE,
+        WarningCode.INSPECTED_STRING,
+        WarningCode.LOOP_BEYOND_BOUND,
+        WarningCode.MODEL_LIMIT,
+        WarningCode.NO_EXPIRY,
+        WarningCode.ORDER_DEPENDENT_CHOICE,
+        WarningCode.POSSIBLE_LOOP_BEYOND_BOUND,
     }
 )
-"""Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence if it fits."""
+"""A gap: the checker knows that it has left out something which the spec's own code or claims distinguish."""
+
+LIMIT_CODES = GAP_CODES | {
+    WarningCode.BROKEN_PROOF,
+    WarningCode.CLAIM_NOT_PROVED,
+    WarningCode.GUESSED_BOUND,
+    WarningCode.NOT_REPLAYED,
+    WarningCode.RECHECK_INCOMPLETE,
+    WarningCode.SAMPLED,
+    WarningCode.SMALLER_INSTANCE,
+}
+"""The gaps, and the bounds and samples that the verdict line names. Any other warning is advice."""
 
 
 class NoteCode(Enum):
@@ -173,23 +187,39 @@ class Diagnostic(str):
     """A message with a code, a severity and, where there is one, a source location.
 
     It is a string so that programs can print, search and compare `Result.stopped`, `warnings` and `notes` as text.
-    `name` is the property that the message is about, if any.
+    `name` is the property that the message is about, if any. A limit that `is_chosen`, by an option or a constant, is no gap.
     """
 
     code: Code
     at: Location | None
     name: str | None
+    is_chosen: bool
 
     def __new__(
-        cls, code: Code, text: str, at: Location | None = None, name: str | None = None
+        cls,
+        code: Code,
+        text: str,
+        at: Location | None = None,
+        name: str | None = None,
+        is_chosen: bool = False,
     ) -> Diagnostic:
         """Create a diagnostic."""
         diagnostic = super().__new__(cls, text)
-        diagnostic.code, diagnostic.at, diagnostic.name = code, at, name
+        diagnostic.code, diagnostic.at, diagnostic.name, diagnostic.is_chosen = code, at, name, is_chosen
         return diagnostic
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Diagnostic, (self.code, str(self), self.at, self.name)
+        return Diagnostic, (self.code, str(self), self.at, self.name, self.is_chosen)
+
+    @property
+    def is_gap(self) -> bool:
+        """True if it makes a pass inconclusive."""
+        return self.code in GAP_CODES and not self.is_chosen
+
+    @property
+    def summary(self) -> str:
+        """The first sentence, without its full stop."""
+        return re.split(r"(?<!\.)\. ", self, maxsplit=1)[0].removesuffix(".")
 
     @property
     def severity(self) -> Severity | Literal["stop"]:
@@ -198,7 +228,7 @@ class Diagnostic(str):
 
     def with_suffix(self, suffix: str) -> Diagnostic:
         """Return a copy with more text at the end. Plain concatenation would lose the code."""
-        return Diagnostic(self.code, self + suffix, self.at, self.name)
+        return Diagnostic(self.code, self + suffix, self.at, self.name, self.is_chosen)
 
 
 def with_code(default: Code, text: str) -> Diagnostic:

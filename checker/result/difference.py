@@ -276,6 +276,10 @@ class Difference(InNotebook):
     """Assertions of the old version that the new one has removed, changed or bypassed."""
     warnings: tuple[Diagnostic, ...] = ()
     """Limits of the checker that may hide a bug in the new version."""
+    accepted: tuple[Diagnostic, ...] = ()
+    """The limits that the user has reviewed."""
+    is_unchanged: bool = False
+    """True if the versions have the same steps and properties, so that no gap can hide a regression."""
     cut_short: bool = False
     """True if a budget or an interrupt ended the checks of the properties."""
     idle: tuple[str, ...] = ()
@@ -446,6 +450,10 @@ class Difference(InNotebook):
                 yield f"the deleted `{line.text}` never ran in the old version", line.at, widen
             else:
                 yield f"the changed `{line.text}` never ran", line.at, widen
+        lines = {(line.at.file, line.at.line) for line in self.unrun}
+        for gap in () if self.is_unchanged or self.lost else self.warnings:
+            if gap.is_gap and not (gap.at and (gap.at.file, gap.at.line) in lines):
+                yield gap.summary, gap.at or "", self._command("check")
         if self.stalls:
             text = f"even without faults, only the old version always reaches the goal {self.stalls[0]}; declare it if it matters"
             yield text, "", self._command("diff", "--verbose")

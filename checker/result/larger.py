@@ -31,7 +31,7 @@ class WithLarger:
     """One check with larger bounds: the changed constants, the outcome and the number of states explored.
 
     `said` is the stop reason, or the error with which the model rejected the constants. `reached` names the
-    `sometimes` properties that this check reached and the original check did not.
+    `sometimes` properties that this check reached and the original check did not, and `taken` the actions that it took.
 
     An instance is "skipped" if it is unlikely to finish, and "sampled" if random walks found no violation in it.
     `sample` describes those walks; they do not count `states`. If they had to run in CPython, with its smaller
@@ -56,3 +56,4 @@ class WithLarger:
     only: tuple[str, ...] = ()
     both: tuple[str, ...] = ()
     is_smaller: bool = False
+    taken: tuple[str, ...] = ()

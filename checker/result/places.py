@@ -40,6 +40,7 @@ def locate(warnings: Iterable[Diagnostic], places: Places) -> tuple[Diagnostic, 
             warning,
             warning.at or locations.get(warning.name or "") or locations.get(""),
             warning.name,
+            warning.is_chosen,
         )
         for warning in warnings
     )

@@ -203,6 +203,7 @@ class Result(InNotebook):
     - `phases`: the seconds that `quorate check` spent compiling, searching and rechecking.
     - `packages`: the code that the spec imports, apart from Python's and Quorate's.
     - `goals`: the sampled evidence for a cluster's goals. A violated goal is among the `properties` instead.
+    - `accepted`: the warnings that the user has reviewed. They are not among the `warnings`.
     """
 
     spec: str
@@ -234,10 +235,21 @@ class Result(InNotebook):
     phases: tuple[tuple[str, float], ...] = ()
     packages: tuple[Package, ...] = ()
     goals: tuple[PropertyResult, ...] = ()
+    accepted: tuple[Diagnostic, ...] = ()
 
     @property
     def holds(self) -> bool:
-        """True if every property is known to hold; False if any is violated or undecided."""
+        """True if every property is known to hold; False if any is violated or undecided, or if there are `gaps`."""
+        return self.has_passed and not self.gaps
+
+    @property
+    def gaps(self) -> tuple[Diagnostic, ...]:
+        """The warnings that the check has left out something which the spec's own code or claims distinguish."""
+        return tuple(warning for warning in self.warnings if warning.is_gap)
+
+    @property
+    def has_passed(self) -> bool:
+        """True if every property holds in what was checked, whatever the `gaps`."""
         if self.abandoned:
             return False
         if self.properties:
@@ -284,7 +296,7 @@ class Result(InNotebook):
         raise KeyError(f"no property {name!r}; the result has {', '.join(p.title for p in self.properties)}")
 
     def __str__(self) -> str:
-        failing = ", ".join(p.title for p in self.violated)
+        failing = ", ".join(p.title for p in self.violated) or " ".join(self.gaps)
         return f"{self.spec}: {self.verdict}" + (f": {failing}" if failing else "")
 
     def __repr__(self) -> str:

@@ -208,7 +208,7 @@ def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) 
         return _describe_spec_error(error)
     if violated:
         return _describe_violation(min(violated, key=_rank_violation))
-    if not result.holds or result.states is None:
+    if not result.has_passed or result.states is None:
         open_names = ", ".join(f"`{prop.name}`" for prop in result.properties if not prop.holds)
         why = result.stopped or "the answer leaves the bounds of the model"
         return SizeResult(

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.engine.declare import declare
 from checker.library.constants import instantiate
 from checker.library.discovery import find
@@ -16,6 +15,7 @@ from checker.result.result import Evidence
 from tests.benchmarks import inference
 from tests.benchmarks.inference import PROVED, Attempt
 from tests.benchmarks.measure import Process, WrongResult, measured
+from tests.one_search import check
 
 PROTOCOLS = [path for half in inference.HALVES for path in inference.list_protocols(half)]
 MAX_STATES = 1_000

@@ -18,7 +18,6 @@ from quorate import (
     World,
     action,
     always,
-    check,
     evolve,
     final,
     frozen,
@@ -52,6 +51,7 @@ from tests.checking.ballots import (
     VotesTwice,
     VotesWhileStanding,
 )
+from tests.one_search import check
 
 OWN = "nodes=2 crashes=0 max_in_flight=1: holds"
 

@@ -4,10 +4,10 @@ from typing import Annotated
 
 import pytest
 
-from checker import check
 from checker.engine.reference.advice import advice
 from checker.lang import Between, Model, action, always, boundary, evolve, frozen, initial, one_of, sometimes
 from checker.lang.errors import SpecError
+from tests.one_search import check
 
 
 @frozen

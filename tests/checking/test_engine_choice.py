@@ -5,9 +5,9 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker.api import check
 from checker.checking import engines
 from checker.lang import Between, MaxLen, Model, action, always, frozen, initial
+from tests.one_search import check
 
 
 @frozen

@@ -4,7 +4,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from quorate import NoteCode, check
+from quorate import NoteCode
 
 from checker.checking.plan.background import Background, owns_process
 from checker.checking.plan.recheck import Check
@@ -17,6 +17,7 @@ from checker.engine.simulation.in_place import can_run_in_place
 from checker.frontend.frozen_cluster import has_standard_environment
 from checker.library.discovery import find
 from checker.report.caveats import list_caveats
+from tests.one_search import check
 
 MANIFEST = tomllib.loads((Path(__file__).parents[2] / "specs/models.toml").read_text())
 REFERENCES = [entry["spec"] for entry in MANIFEST["reference"]]

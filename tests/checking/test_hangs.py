@@ -13,7 +13,6 @@ from quorate import (
     Table,
     action,
     at_end,
-    check,
     choose,
     final,
     frozen,
@@ -25,6 +24,7 @@ from quorate import (
 
 from checker.engine.reference import hangs
 from checker.result.diagnostics import WarningCode
+from tests.one_search import check
 
 
 class Flag(Service):

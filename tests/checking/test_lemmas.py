@@ -6,7 +6,7 @@ import pytest
 from hypothesis import Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
 
-from checker import check, simulate
+from checker import simulate
 from checker.checking.one_check import run_check
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.printer import format_program
@@ -20,6 +20,7 @@ from checker.report.as_json import result_data
 from checker.result.result import Evidence, Result
 from checker.tools.replay.replay import read_trace, replay
 from tests.compiler.ir.verifier import verify
+from tests.one_search import check
 
 
 @frozen

@@ -12,7 +12,6 @@ from quorate import (
     Shared,
     action,
     always,
-    check,
     choose,
     frozen,
     initial,
@@ -29,6 +28,7 @@ from checker.engine.coroutine_replay import coverage
 from checker.engine.search.storage import DiskOptions
 from checker.proofs import beyond_induction
 from checker.result.diagnostics import LIMIT_CODES, WarningCode
+from tests.one_search import check
 
 
 def limits(result):

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import check, prove, simulate
+from checker.api import prove, simulate
 from checker.checking.one_check import run_check
 from checker.cli.check import command
 from checker.engine.native.partitions import ray_pool
@@ -16,6 +16,7 @@ from checker.engine.search.storage import DiskOptions, RayOptions
 from checker.lang.errors import CallError
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.engine.native.partitions.local_pool import LocalPool
+from tests.one_search import check
 
 SEEDS = range(1, 6)
 

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker.api import check, simulate
+from checker.api import simulate
 from checker.explorer.simulator import Simulator
 from checker.explorer.trace_conversion import steps_of_trace
 from checker.explorer.view import build_view
@@ -32,6 +32,7 @@ from checker.lang.errors import SpecError
 from checker.report import as_itf, text
 from checker.result.codec import decode
 from checker.result.result import Evidence, Result
+from tests.one_search import check
 
 Bit = Annotated[int, Between(0, 1)]
 

@@ -20,7 +20,6 @@ from quorate import (
     System,
     SystemState,
     always,
-    check,
     final,
     frozen,
     on_message,
@@ -39,6 +38,7 @@ from checker.engine.search.options import CheckOptions
 from checker.library.constants import instantiate
 from checker.report.larger import describe_coverage, suggest_command
 from checker.result.diagnostics import WarningCode
+from tests.one_search import check
 
 
 @dataclass(frozen=True)

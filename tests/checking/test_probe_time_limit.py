@@ -6,10 +6,11 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-from quorate import Model, Shared, action, check, frozen, prove
+from quorate import Model, Shared, action, frozen, prove
 
 from checker.frontend import probe, reader
 from checker.result.diagnostics import StopReason
+from tests.one_search import check
 
 
 class State(Shared):

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.lang import (
     Formula,
     Model,
@@ -26,6 +26,7 @@ from checker.lang import (
 )
 from checker.result.result import Result
 from checker.result.strictness import exit_code
+from tests.one_search import check
 
 
 @frozen

@@ -4,11 +4,12 @@ from typing import Annotated
 
 import pytest
 from attrs import evolve
-from quorate import Between, Model, action, always, check, frozen, initial
+from quorate import Between, Model, action, always, frozen, initial
 
 from checker.checking.consequence import add_violated_invariant
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
+from tests.one_search import check
 
 PYTHON = CheckOptions(engine="python")
 

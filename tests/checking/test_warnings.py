@@ -2,8 +2,8 @@
 
 from attrs import evolve
 
-from checker import check
 from checker.lang import Model, action, frozen, initial
+from tests.one_search import check
 
 
 @frozen

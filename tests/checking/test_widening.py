@@ -3,26 +3,14 @@
 from typing import Annotated
 
 import pytest
-from quorate import (
-    Between,
-    Model,
-    Shared,
-    action,
-    always,
-    check,
-    final,
-    frozen,
-    process,
-    prove,
-    sometimes,
-    step,
-)
+from quorate import Between, Model, Shared, action, always, final, frozen, process, prove, sometimes, step
 
 from checker.checking import widening
 from checker.report.checks import Checked, CheckReport
 from checker.result.diagnostics import WarningCode
 from checker.result.result import Evidence
 from checker.result.strictness import exit_code
+from tests.one_search import check
 
 
 class Ledger(Shared):

@@ -6,10 +6,10 @@ from typing import cast
 
 import pytest
 
-from checker.api import check
 from checker.engine.search.options import Engine
 from checker.library.dependencies import Dependencies, recording
 from checker.library.inputs import Aspect, Input
+from tests.one_search import check
 from tests.unlowered import FIXED, LATE, LEARNS, LIVENESS, LOWERED, load, run, write
 
 

@@ -6,7 +6,6 @@ from textwrap import indent
 
 import pytest
 
-from checker.api import check
 from checker.compiler.compile_model import ModelCompiler, compile_model
 from checker.compiler.interpreter.stuck import Stuck
 from checker.engine.declare import declare
@@ -16,6 +15,7 @@ from checker.result.diagnostics import NoteCode
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 from dataclasses import dataclass

@@ -2,11 +2,11 @@
 
 import pytest
 
-from checker.api import check
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.lang.errors import SpecError
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 import attrs

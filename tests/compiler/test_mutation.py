@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.compiler.compile_model import ModelCompiler, compile_model
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.passes.pipeline import optimise
@@ -19,6 +19,7 @@ from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.compiler.mutating_programs import model_source, program
 from tests.compiler.snippets import load_source
+from tests.one_search import check
 
 
 def declare_programs(bodies: list[str], folder: Path) -> Declaration:

@@ -4,12 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.compiler.ir.nodes import INT
 from checker.compiler.ir.typing import join
 from checker.lang.types import FiniteType, IntType, NoneType, SeqType, SetType, TupleType, UnionType
 from checker.result.diagnostics import NoteCode
 from tests.compiler.snippets import load_source
+from tests.one_search import check
 
 WIDE, NARROW, LOW = IntType(1, 3), IntType(2, 3), IntType(1, 2)
 

@@ -4,9 +4,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from quorate import check
-
 from docs.examples.incidents import iceberg, kafka
+from tests.one_search import check
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -6,10 +6,11 @@ from itertools import chain, islice, permutations
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.lang.errors import SpecError
 from checker.result.diagnostics import WarningCode
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 from collections import Counter

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from attrs import frozen
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
@@ -28,6 +28,7 @@ from impl.codec import Codec, Malformed
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.lang import styles as sources
 from tests.lang.styles import Style, styles
+from tests.one_search import check
 from tests.programs.oracles import reachable
 
 

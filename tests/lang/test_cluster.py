@@ -5,7 +5,6 @@ from typing import Annotated
 
 import pytest
 
-from checker import check
 from checker.engine.declare import declare
 from checker.lang import (
     Between,
@@ -26,6 +25,7 @@ from checker.lang import (
     sometimes,
 )
 from checker.result.result import Result
+from tests.one_search import check
 
 
 class Node(Sort, label="n"):

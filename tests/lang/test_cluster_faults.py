@@ -4,7 +4,7 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.engine.search.options import Engine
 from checker.lang import (
     Between,
@@ -22,6 +22,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+from tests.one_search import check
 
 ENGINES: tuple[Engine, ...] = ("python", "native")
 

@@ -16,7 +16,6 @@ from quorate import (
     SpecError,
     System,
     always,
-    check,
     final,
     frozen,
     on_message,
@@ -30,6 +29,7 @@ from checker.library.discovery import find
 from checker.tools import history
 from checker.tools.history.declared import check_declared
 from checker.tools.mutate.mutants import mutants_of
+from tests.one_search import check
 
 
 @dataclass(frozen=True)

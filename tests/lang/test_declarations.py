@@ -6,7 +6,6 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker.api import check
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.frontend.declared import Declaration
@@ -36,6 +35,7 @@ from checker.lang.errors import CallError, SpecError
 from checker.lang.model import identify
 from checker.lang.types import IntType, SetType, SortType
 from checker.result.result import Counts
+from tests.one_search import check
 
 Digit = Annotated[int, Between(0, 5)]
 

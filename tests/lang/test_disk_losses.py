@@ -3,22 +3,12 @@
 from dataclasses import dataclass
 
 import pytest
-from quorate import (
-    BaseNode,
-    CallError,
-    Durable,
-    Ordering,
-    System,
-    always,
-    check,
-    frozen,
-    on_timer,
-    prove,
-)
+from quorate import BaseNode, CallError, Durable, Ordering, System, always, frozen, on_timer, prove
 
 from checker.checking.plan.simulation import Simulation
 from checker.engine.search.options import CheckOptions
 from checker.tools.assumptions.relax import assumptions_of
+from tests.one_search import check
 
 
 class Replica(BaseNode):

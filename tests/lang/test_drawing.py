@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.frontend.display.drawing import draw_lane_state, draw_value
 from checker.lang import Map, Model, Size, Sort, action, always, evolve, frozen, initial
+from tests.one_search import check
 
 
 class Node(Sort, label="n"):

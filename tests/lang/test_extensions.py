@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
 from checker.api import prove
 from tests.lang.mistake_templates import cluster, declare_source, mistake
+from tests.one_search import check
 
 EXTENDED = '''
 

@@ -4,9 +4,9 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker import check
 from checker.lang import Between, Model, action, always, frozen, initial, one_of
 from checker.lang.errors import SpecError
+from tests.one_search import check
 
 # ruff: noqa: B023 - variables of loops in functions are what this is about
 

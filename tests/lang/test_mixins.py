@@ -2,8 +2,8 @@
 
 from typing import Annotated, Generic, Protocol, TypeVar
 
-from checker import check
 from checker.lang import Between, Model, action, always, frozen, initial
+from tests.one_search import check
 
 
 class Counted(Protocol):

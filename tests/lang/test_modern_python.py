@@ -6,11 +6,12 @@ from itertools import count
 from textwrap import indent
 
 import pytest
-from quorate import NodeId, Request, SpecError, check, prove
+from quorate import NodeId, Request, SpecError, prove
 
 from checker.lang import Receive
 from impl.services.generic.notation import parse_value
 from tests.impl.test_in_place import HostedNode
+from tests.one_search import check
 
 SPEC = """
 import copy

@@ -5,26 +5,14 @@ import textwrap
 from contextlib import suppress
 
 import pytest
-from quorate import (
-    Input,
-    Node,
-    NodeId,
-    Receive,
-    Request,
-    Send,
-    SetTimer,
-    SpecError,
-    Start,
-    Timeout,
-    check,
-    prove,
-)
+from quorate import Input, Node, NodeId, Receive, Request, Send, SetTimer, SpecError, Start, Timeout, prove
 
 from checker.lang import source
 from checker.lang.errors import CallError
 from checker.lang.node_steps import copy_value, with_copied_states, without_order
 from checker.lang.protocol import CancelTimer
 from checker.library.discovery import find
+from tests.one_search import check
 
 N1, N2, N3 = map(NodeId, (1, 2, 3))
 

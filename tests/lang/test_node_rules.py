@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
 from tests.lang.mistake_templates import cluster, declare_source, mistake
+from tests.one_search import check
 
 BASES = "Cluster[Node, Server, Ping, Timer, Ask]"
 

@@ -1,10 +1,11 @@
 """Whether an annotation declares a field depends on what it means, and not on how it is spelled."""
 
 import pytest
-from quorate import check, prove
+from quorate import prove
 
 from checker.lang.plain import field_names
 from tests.lang.test_modern_python import define
+from tests.one_search import check
 
 KIND = """
 import enum

@@ -5,9 +5,9 @@ from pathlib import Path
 import attrs
 import pytest
 
-from checker import check
 from checker.lang import evolve, frozen
 from tests.lang.mistake_templates import COUNTER, cluster, counter, declare_source, mistake
+from tests.one_search import check
 
 
 @frozen

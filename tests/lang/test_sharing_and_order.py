@@ -4,11 +4,12 @@ from functools import partial
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.lang.errors import SpecError
 from checker.lang.node_steps import isolate
 from checker.result.diagnostics import WarningCode
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 @dataclass

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import SpecError
 from tests.lang.mistake_templates import COUNTER, cluster, counter, declare_source, mistake
+from tests.one_search import check
 
 STRAY = "model/stray-mark"
 MADE = "\n@frozen\nclass Made(Up):\n    pass\n"

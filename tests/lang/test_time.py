@@ -16,7 +16,6 @@ from quorate import (
     SpecError,
     System,
     always,
-    check,
     final,
     frozen,
     lemma,
@@ -32,6 +31,7 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.options import CheckOptions
 from checker.lang.goals import list_goals
 from checker.lang.guesses import restart_if_outgrown
+from tests.one_search import check
 
 BEATS = 3
 

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.engine.search.options import Engine
 from checker.lang.model import Model
 from checker.result.result import Counts
+from tests.one_search import check
 from tests.oracles.models.bridge import Bridge
 from tests.oracles.models.klotski import Klotski
 from tests.oracles.models.paxos_commit import PaxosCommit

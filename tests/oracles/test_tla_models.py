@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.lang.model import Model
 from checker.result.result import Counts, Evidence
+from tests.one_search import check
 from tests.oracles.models.corner import Corner
 from tests.oracles.models.courier import Courier
 from tests.oracles.models.gossip import Gossip

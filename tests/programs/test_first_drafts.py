@@ -4,8 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 from tests.programs.first_drafts import DRAFTS, draft_source
 
 

@@ -4,7 +4,7 @@ from typing import Annotated, get_args
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.lang import (
     Between,
     Model,
@@ -20,6 +20,7 @@ from checker.lang import (
 )
 from checker.result.proof import MethodChoice
 from checker.result.result import Evidence
+from tests.one_search import check
 
 
 @frozen

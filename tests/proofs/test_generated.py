@@ -11,12 +11,12 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model
 from checker.result.result import Evidence, PropertyResult, Result
+from tests.one_search import check
 from tests.programs.generated_types import BOOL, NODE, Bag, Int, Kind, Map, Seq, Set
 from tests.programs.models import ModelMaker, load
 from tests.programs.random_source import Chance

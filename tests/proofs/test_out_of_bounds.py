@@ -4,7 +4,7 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.lang import (
     Between,
     Capacity,
@@ -20,6 +20,7 @@ from checker.lang import (
 )
 from checker.lang.errors import SpecError
 from checker.result.result import Evidence
+from tests.one_search import check
 
 METHODS: list[dict[str, Any]] = [
     {"method": "induction"},

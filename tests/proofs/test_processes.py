@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.lang.errors import SpecError
@@ -25,6 +25,7 @@ from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
 from checker.result.result import Evidence
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 from typing import Annotated, Any

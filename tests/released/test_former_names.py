@@ -5,7 +5,7 @@ from importlib import import_module
 
 import pytest
 from click.testing import CliRunner
-from quorate import always, check, final, frozen, prove, simulate
+from quorate import always, final, frozen, prove, simulate
 
 from checker.cli.app import group
 from checker.engine.declare import declare
@@ -18,6 +18,7 @@ from specs.backend.cache_aside import CacheAside
 from specs.former_names import FORMER_NAMES
 from specs.transactions.transaction_commit import Phase
 from specs.transactions.two_phase_commit import State, TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
+from tests.one_search import check
 
 BROKEN = "two-phase-commit-unilateral-abort"
 

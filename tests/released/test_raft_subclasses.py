@@ -2,7 +2,7 @@
 
 from typing import Any, Generic, Never
 
-from quorate import Cluster, Receive, Request, Send, Start, Timeout, Volatile, check, evolve, extend, frozen
+from quorate import Cluster, Receive, Request, Send, Start, Timeout, Volatile, evolve, extend, frozen
 from specs.consensus.raft_server import (
     Answers,
     AppendEntries,
@@ -23,6 +23,7 @@ from specs.consensus.raft_server import (
 )
 
 from specs.consensus.raft import History, Raft
+from tests.one_search import check
 
 HOOKS = {
     "boot": "me",

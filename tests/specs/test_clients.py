@@ -5,7 +5,6 @@ from contextlib import suppress
 
 import pytest
 
-from checker.api import check
 from checker.lang import frozen, process, step
 from specs.client.update_models import (
     KEY,
@@ -23,6 +22,7 @@ from specs.client.update_models import (
 from specs.client.updates import Vector, merge_vector, update_once
 from specs.client.vote_model import VoteClientWaitsForAll
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
+from tests.one_search import check
 
 
 def test_running_out_of_request_ids_is_no_deadlock() -> None:

@@ -6,10 +6,11 @@ Those are the constants that a user gets who makes the same mistake. `test_model
 from typing import Any
 
 import pytest
-from quorate import check, frozen
+from quorate import frozen
 
 from checker.frontend.constants import defaults_of
 from checker.library.discovery import find, is_broken, library, variant_of
+from tests.one_search import check
 
 MISTAKEN_CONSTANTS = {
     "majority-vote-sketch": {"runs"},

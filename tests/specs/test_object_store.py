@@ -15,11 +15,11 @@ from quorate import (
     Sort,
     always,
     at_end,
-    check,
     frozen,
     process,
 )
 
+from tests.one_search import check
 from tests.specs.choices import finish, outcomes
 
 

@@ -3,7 +3,6 @@
 import pytest
 from attrs import evolve
 
-from checker.api import check
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.lang import frozen
@@ -17,6 +16,7 @@ from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.session import Session
 from specs.consensus import raft
 from specs.consensus.raft.any_size import RaftAnySize
+from tests.one_search import check
 
 
 @frozen

@@ -5,12 +5,12 @@ from collections.abc import Iterator
 
 import pytest
 
-from checker import check
 from checker.lang import Bag, Formula, Map, all_of, evolve, frozen, temporal
 from checker.result.result import Evidence, PropertyResult
 from checker.result.trace import Trace
 from specs.consensus.raft.elections import RaftElections, RaftElectionsDuel, RaftElectionsHurry, State
 from specs.consensus.raft.server import Node, Timer, VoteReply
+from tests.one_search import check
 
 LEADER = "a_leader_is_eventually_elected"
 ONE, TWO, THREE = Node(1), Node(2), Node(3)

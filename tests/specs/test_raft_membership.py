@@ -2,10 +2,10 @@
 
 import pytest
 
-from checker import check
 from checker.lang import Map, Send, evolve
 from specs.consensus.raft.membership import Configuration, RaftMembership
 from specs.consensus.raft.server import AppendEntries, AppendReply, Command, Entry, Node, Role, Server, Timer
+from tests.one_search import check
 from tests.specs.extensions.membership import RaftWithoutMemory, RaftWithSnapshots
 
 ONE, TWO, THREE = Node(1), Node(2), Node(3)

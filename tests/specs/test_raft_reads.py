@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from checker import check
 from checker.lang import Receive, Reply, Request, Send, Start, Timeout, frozen
 from specs.consensus.raft.reads import Confirm, Read, Reader, ReadIndex, ReadServer
 from specs.consensus.raft.server import Command, Entry, Log, Node, Role, Timer
+from tests.one_search import check
 from tests.specs.extensions.fresh import RaftFresh
 
 

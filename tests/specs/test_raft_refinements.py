@@ -2,9 +2,9 @@
 
 from typing import Annotated
 
-from checker import check
 from checker.lang import Between, frozen
 from specs.consensus.raft.refinements import RaftSnapshotsAsRaft
+from tests.one_search import check
 
 
 @frozen

@@ -6,12 +6,13 @@ import inspect
 
 import pytest
 import redis.asyncio
-from quorate import KeyValueStore, Model, Shared, Size, Sort, action, always, check, frozen, process, step
+from quorate import KeyValueStore, Model, Shared, Size, Sort, action, always, frozen, process, step
 
 from checker.frontend.lowering.assembly import lower
 from checker.frontend.lowering.lowered import lowering_of
 from specs.locks import redis_lock
 from specs.locks.redis_lock import RedisLock
+from tests.one_search import check
 from tests.specs.servers import redis_server
 
 NAME = "lock"

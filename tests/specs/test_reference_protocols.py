@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from quorate import NodeId, Reply, Send, Sequential, check, frozen
+from quorate import NodeId, Reply, Send, Sequential, frozen
 
 from checker.cli.app import group
 from checker.lang.claims import find_claims
@@ -24,6 +24,7 @@ from specs.reference.linearizable_store_variants import ReferenceLinearizableSto
 from tests.conftest import ROOT
 from tests.docs.test_docs import run_page
 from tests.manifest import TABLES
+from tests.one_search import check
 
 NODES = ("n1", "n2", "n3")
 REFERENCES = {reference.spec: reference for reference in list_references()}

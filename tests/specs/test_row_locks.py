@@ -3,21 +3,11 @@
 import asyncio
 
 import pytest
-from quorate import (
-    Conflict,
-    LockingTable,
-    LockNotAvailable,
-    Model,
-    Shared,
-    action,
-    at_end,
-    check,
-    frozen,
-    process,
-)
+from quorate import Conflict, LockingTable, LockNotAvailable, Model, Shared, action, at_end, frozen, process
 
 from checker.checking.service_limits import describe_service_limits
 from checker.engine.declare import declare
+from tests.one_search import check
 
 
 class State(Shared):

@@ -1,10 +1,11 @@
 """The checker finds what `Table` allows, natively too, and adds no false alarms after faults."""
 
 import pytest
-from quorate import Conflict, Model, Shared, Table, check, frozen, process
+from quorate import Conflict, Model, Shared, Table, frozen, process
 
 from checker.checking.service_limits import describe_service_limits
 from checker.engine.declare import declare
+from tests.one_search import check
 
 
 class State(Shared):

@@ -17,10 +17,11 @@ from quorate import (
     action,
     always,
     at_end,
-    check,
     frozen,
     process,
 )
+
+from tests.one_search import check
 
 
 class Node(Sort):

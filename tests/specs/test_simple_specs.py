@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 import pytest
 from click.testing import CliRunner
-from quorate import check, subsets
+from quorate import subsets
 
 from checker.cli.app import group
 from checker.engine.declare import declare
@@ -28,6 +28,7 @@ from specs.consensus import paxos
 from specs.consensus.raft.abstract import AbstractRaft, Node, Terms
 from specs.counters.cas_counter import Phase
 from specs.transactions.two_phase_commit import Prepared
+from tests.one_search import check
 
 LIBRARY, _ = library()
 CLASSES = {entry.id: entry.cls for entry in LIBRARY}

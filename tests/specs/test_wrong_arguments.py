@@ -4,11 +4,12 @@ import asyncio
 from functools import partial
 
 import pytest
-from quorate import Clock, KeyValueStore, MessageQueue, ObjectStore, check, prove
+from quorate import Clock, KeyValueStore, MessageQueue, ObjectStore, prove
 
 from checker.lang.errors import SpecError
 from checker.result.diagnostics import WarningCode
 from tests.engine.asyncio.specs import build
+from tests.one_search import check
 
 IMPORTS = "from quorate import Clock, LockingTable, MessageQueue, ObjectStore, Table"
 

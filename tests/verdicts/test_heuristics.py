@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from checker.api import check
 from checker.cli.app import group
 from checker.result.diagnostics import WarningCode
 from tests.engine.simulation.epochs import Epochs
+from tests.one_search import check
 
 CASES = Path(__file__).parent / "cases"
 

@@ -28,6 +28,12 @@ BRIEF_STEPS = 3_000
 FEWER_NODES_STEPS = 500, 4_000
 """The least and the most that each smaller size gets to show a violation that has been found with more nodes."""
 
+NOVEL_STATES, VARIANT_STEPS = 500, 50_000
+"""If some code has not run, this many states are expanded to reach it, and each variant of a model gets these steps."""
+
+FAULT_STEPS = 4_000
+"""The steps for a fault that the model does not mention. They decide only the advice."""
+
 COMPARED_STEPS, MUTANT_STEPS = 10_000, 20_000
 """The budgets for one instance in `diff`, and for one mutant in `mutate`."""
 

@@ -1,10 +1,10 @@
 """The stages that only a cluster has: the simulator and the unbounded network. They may start before they are needed."""
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Hashable, Sequence
 from contextlib import suppress
 from typing import Any
 
-from attrs import define, evolve, frozen
+from attrs import Factory, define, evolve, frozen
 
 from checker.checking.one_check import select_checkable
 from checker.checking.plan import budgets
@@ -23,6 +23,7 @@ from checker.checking.plan.simulated_bounds import LIMITS
 from checker.checking.plan.simulated_instances import drop_bounds, find_size_constant, list_settings
 from checker.checking.plan.simulation import SIMULATED, Simulation, can_simulate
 from checker.engine.search.system import OutOfBudget
+from checker.frontend.handler_code import list_statements, trace
 from checker.frontend.reader import declare_written
 from checker.lang.errors import CallError, QuorateError, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode
@@ -34,13 +35,18 @@ Free = bool | Collection[str]
 
 @frozen
 class Simulated:
-    """The outcome of the simulator, which has `lifted` some constants. See `Simulation` for the other fields."""
+    """The outcome of the simulator, which has `lifted` some constants. See `Simulation` for the other fields.
+
+    `unrun` has the statements of node classes that it has missed. If it `is_cut`, it has not spent its budget.
+    """
 
     violation: Result | None
     attempts: Sequence[WithLarger]
     goals: Sequence[PropertyResult]
     diagnostics: Sequence[Diagnostic]
     lifted: frozenset[str]
+    unrun: set[Hashable]
+    is_cut: bool
 
 
 def simulate_briefly(check: Check, free: Free) -> Result | None:
@@ -58,12 +64,17 @@ def simulate_briefly(check: Check, free: Free) -> Result | None:
 def _simulate(check: Check, names: Sequence[str], free: Free, steps: int) -> Simulated:
     options = evolve(check.options_for(names, (), label="simulation"), properties=check.options.properties)
     simulation = Simulation(check.model, names, check.goals, options, free)
+    tracer = trace(list_statements(type(check.model)))
+    with tracer.monitoring():
+        violation = simulation.run(steps)
     return Simulated(
-        simulation.run(steps),
+        violation,
         simulation.list_attempts(),
         simulation.list_goal_results(),
         simulation.list_diagnostics(),
         simulation.lifted,
+        tracer.unrun,
+        check.must_stop(),
     )
 
 
@@ -79,6 +90,8 @@ class ClusterStages:
     simulated: Simulated | None = None
     unbounded: Result | None = None
     """The result for the model's own instance on an unbounded network, if that search finished."""
+    searched: set[Hashable] = Factory(set)
+    """The statements of node classes that have run on an unbounded network."""
 
     def start_early(self) -> None:
         """Start both stages, as they will be if the first search is large and reaches every `sometimes`."""
@@ -119,7 +132,7 @@ class ClusterStages:
         if (result := simulated.violation) is not None:
             return before.report_violation(result, result.larger_bounds[-1])
         recheck.tried[:0] = simulated.attempts
-        recheck.sampled += simulated.goals
+        recheck.sampled += () if simulated.is_cut else simulated.goals
         recheck.notes[:0] = [each for each in simulated.diagnostics if isinstance(each.code, NoteCode)]
         recheck.warnings[:0] = [each for each in simulated.diagnostics if not isinstance(each.code, NoteCode)]
         return None
@@ -179,6 +192,7 @@ class ClusterStages:
         recheck.forget_own_network()
         recheck.tried += outcome.tried
         self.unbounded = outcome.own
+        self.searched |= outcome.ran
         recheck.notes += outcome.notes
         if (result := outcome.violation) is not None:
             own = dict(recheck.first.constants)

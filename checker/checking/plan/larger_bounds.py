@@ -12,22 +12,26 @@
    budget, because a breadth-first search of a large instance stays shallow.
 6. Unless all of those finish, random walks with every bound two above the largest instance that did, for what the
    simulator does not check.
+7. A short search for the code that no stage has run.
 
 The first violation in this order is the result, whichever core finds it first.
 
 The stages run on several cores unless `--workers 1` is given, and each pass is printed on standard error when
-it is known. A declared instance that was neither searched nor sampled gets a warning. After Ctrl-C or
-`--timeout`, the result of the first search stands, with a warning for each goal that was not checked. Only
-the first search finds a shortest counterexample.
+it is known. A declared instance that was neither searched nor sampled is a gap. After Ctrl-C or `--timeout`, the
+result of the first search stands, with a gap for each claim that was not covered. Only the first search finds a
+shortest counterexample.
 """
 
 import time
 from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
 from itertools import filterfalse
 from typing import Any
 
 from attrs import define, evolve
 
+from checker.checking.accepted import is_accepted
+from checker.checking.caveats import add_warnings
 from checker.checking.plan.background import Background, Stop
 from checker.checking.plan.cluster_stages import ClusterStages, simulate_briefly
 from checker.checking.plan.first_search import FirstSearch
@@ -44,7 +48,9 @@ from checker.checking.plan.recheck import (
     Recheck,
     format_constants,
 )
+from checker.checking.plan.simulation import can_simulate
 from checker.checking.plan.smaller_instances import check_smaller, warn_of_growth
+from checker.checking.plan.unrun_code import warn_of_unrun_lines, warn_of_untaken_actions
 from checker.checking.plan.walk_stage import WalkStage
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.stopwatch import timed
@@ -52,6 +58,7 @@ from checker.engine.search.system import OutOfBudget
 from checker.engine.simulation.in_place import can_run_in_place
 from checker.lang.goals import Goal
 from checker.lang.model import Model
+from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import Diagnostic, StopReason, WarningCode
 from checker.result.larger import Larger
 from checker.result.result import Evidence, PropertyResult, Result
@@ -137,7 +144,7 @@ class _Plan:
         recheck, searches = self.recheck, self.searches
         has_instances = bool(searches.bounds or searches.declared)
         if not (recheck.first.stopped or recheck.goals or (has_instances and recheck.properties)):
-            return recheck.first
+            return self._add_unrun(recheck.first)
         try:
             return self._run_stages()
         except OutOfBudget:  # the watchdog has ended the work between two searches
@@ -205,14 +212,34 @@ class _Plan:
             for attempt in recheck.tried
         )
         unfinished = tuple(larger for larger in self.searches.declared if not self._is_finished(larger))
-        if not recheck.must_stop():
-            for larger in filterfalse(self.walks.is_sampled, unfinished):
-                text = (
-                    f"the declared instance {format_constants(larger)} was neither searched to the end nor simulated. "
-                    "Check it with -c."
-                )
-                recheck.warnings.append(Diagnostic(WarningCode.CLAIM_NOT_CHECKED, text))
-        return evolve(recheck.report_pass(), larger_bounds=attempts, unfinished_claims=unfinished)
+        is_cut = recheck.must_stop()
+        for larger in unfinished if is_cut else filterfalse(self.walks.is_sampled, unfinished):
+            reason = (
+                "was not finished when the check stopped"
+                if is_cut
+                else "was neither searched to the end nor simulated"
+            )
+            text = f"the declared instance {format_constants(larger)} {reason}. Check it with -c."
+            recheck.warnings.append(Diagnostic(WarningCode.CLAIM_NOT_CHECKED, text))
+        return self._add_unrun(
+            evolve(recheck.report_pass(), larger_bounds=attempts, unfinished_claims=unfinished)
+        )
+
+    def _add_unrun(self, result: Result) -> Result:
+        """Add a gap for the code that has not run. If time is up, that is unknown unless the stages have run all."""
+        recheck, cluster = self.recheck, self.cluster
+        if not result.has_passed or (not recheck.properties and not recheck.goals):
+            return result
+        unrun = cluster.simulated.unrun - cluster.searched if cluster.simulated else None
+        text = "the check stopped before all code had run. Give it more time."
+        gaps = [Diagnostic(WarningCode.CLAIM_NOT_CHECKED, text)]
+        with suppress(OutOfBudget):
+            if can_simulate(recheck.model) and parts_of(type(recheck.model)):
+                found = [*warn_of_unrun_lines(recheck, cluster.free, unrun)]
+            else:
+                found = [*warn_of_untaken_actions(recheck, cluster.free, result)]
+            gaps = gaps if recheck.must_stop() and not all(map(is_accepted, found)) else found
+        return add_warnings(result, *gaps)
 
     def _is_finished(self, larger: Larger) -> bool:
         """True if a search of an instance finished, on either network."""

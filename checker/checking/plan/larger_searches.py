@@ -33,6 +33,7 @@ from checker.checking.plan.recheck import (
     Recheck,
     explain_error,
     list_reached,
+    list_taken,
 )
 from checker.checking.plan.small_searches import search_uncompiled
 from checker.engine.declare import declare
@@ -208,7 +209,12 @@ class LargerSearches:
         attempt = WithLarger(larger, outcome, states, result.stopped or "", list_reached(result))
         only = tuple(names) if len(names) < len(self.recheck.properties) else ()
         self.recheck.tried.append(
-            evolve(attempt, only=only, cluster=None if result.stopped else result.cluster)
+            evolve(
+                attempt,
+                only=only,
+                taken=list_taken(result),
+                cluster=None if result.stopped else result.cluster,
+            )
         )
         self.recheck.announce(self.recheck.tried[-1])
         return None

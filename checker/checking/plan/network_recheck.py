@@ -9,7 +9,7 @@ because each node is checked on its own. `remember` is fastest if it only change
 """
 
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
 
 from attrs import Factory, define, evolve, frozen
@@ -29,7 +29,9 @@ from checker.checking.verdicts import DEADLOCK_DOC
 from checker.engine.network.conditions import Unsupported
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import DEADLOCK
+from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.declared import STEPS, Declaration
+from checker.frontend.handler_code import list_statements, trace
 from checker.lang.errors import CallError, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.larger import AttemptStatus, Larger, WithLarger
@@ -139,8 +141,12 @@ class Networks:
 
 @define
 class NetworkOutcome:
-    """What the searches have covered. `own` is the result for the model's own instance, if that finished."""
+    """What the searches have covered. `own` is the result for the model's own instance, if that finished.
 
+    `ran` has the statements of node classes that CPython has run for the tables.
+    """
+
+    ran: set[Hashable] = Factory(set)
     tried: list[WithLarger] = Factory(list)
     notes: list[Diagnostic] = Factory(list)
     violation: Result | None = None
@@ -149,11 +155,16 @@ class NetworkOutcome:
 
 def search_networks(check: Check, kinds: Mapping[str, str], networks: Networks) -> NetworkOutcome:
     """Search for the properties that `kinds` lists. Raises SpecError if the spec fails on a real trace."""
-    return _NetworkRecheck(check, kinds, networks).run()
+    tracer = trace(list_statements(type(check.model)))
+    statements = set(tracer.unrun)
+    return evolve(_NetworkRecheck(check, kinds, networks, tracer).run(), ran=statements - tracer.unrun)
 
 
 class _NetworkRecheck:
-    def __init__(self, check: Check, kinds: Mapping[str, str], networks: Networks) -> None:
+    def __init__(
+        self, check: Check, kinds: Mapping[str, str], networks: Networks, tracer: CodeTracer
+    ) -> None:
+        self._tracer = tracer
         self._context, self._kinds, self._networks, self._outcome = check, kinds, networks, NetworkOutcome()
         self._efforts = Allowance(networks.effort)
         self._searches = _UnboundedSearches(self._efforts)
@@ -198,9 +209,10 @@ class _NetworkRecheck:
             return
         try:
             options = check.options_for(self._names, larger)
-            result = self._searches.check(
-                model, options, effort if self._networks.is_deciding else min(effort, MAX_EFFORT)
-            )
+            with self._tracer.monitoring():
+                result = self._searches.check(
+                    model, options, effort if self._networks.is_deciding else min(effort, MAX_EFFORT)
+                )
         except Unsupported as reason:
             self._refuse(larger, str(reason))
         except CallError as error:

@@ -13,6 +13,7 @@ from checker.lang.goals import Goal
 from checker.lang.model import Model
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.result.larger import Larger, WithLarger
+from checker.result.places import locate
 from checker.result.result import Counts, Evidence, PropertyResult, Result, Verdict
 
 on_passes: ContextVar[Callable[[WithLarger], None] | None] = ContextVar("on_passes", default=None)
@@ -127,8 +128,9 @@ class Recheck(Check):
             is_interrupted = self.options.stopped is not None and self.options.stopped()
             text = f"the recheck was cut short: {'interrupted' if is_interrupted else 'time ran out'}."
             self.notes.append(Diagnostic(NoteCode.RECHECK_CUT_SHORT, text))
-        notes = (*self._caveats.notes, *dict.fromkeys(self.notes), *self.warnings)
-        warnings = (*self._caveats.warnings, *self.warnings)
+        added = locate(self.warnings, self.first.places)
+        notes = (*self._caveats.notes, *dict.fromkeys(self.notes), *added)
+        warnings = (*self._caveats.warnings, *added)
         attempts, goals = tuple(self.tried), tuple(self.sampled)
         result = evolve(self.first, notes=notes, warnings=warnings, larger_bounds=attempts, goals=goals)
         if self.options.properties is None or (len(goals) == len(self.goals) and all(goals)):
@@ -164,6 +166,11 @@ class Recheck(Check):
 def list_reached(result: Result) -> tuple[str, ...]:
     """Return the names of the `sometimes` properties that were reached."""
     return tuple(prop.name for prop in result.properties if prop.kind == "sometimes" and prop.holds)
+
+
+def list_taken(result: Result) -> tuple[str, ...]:
+    """Return the names of the actions that were taken."""
+    return tuple(action.name for action in result.actions if action.taken)
 
 
 def format_constants(larger: Larger) -> str:

@@ -53,7 +53,7 @@ from checker.lang.bounds import SAMPLE_CONSTANTS
 from checker.lang.cluster import Cluster
 from checker.lang.consistency import list_consistency_models
 from checker.lang.errors import CallError, SpecError, counted
-from checker.lang.goals import Goal
+from checker.lang.goals import Goal, list_applicable_goals, list_goals
 from checker.lang.guesses import guesses_for
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, TooManyValues, constants_of, listing_at_most
@@ -107,7 +107,11 @@ class Simulation:
         shortens: bool = True,
     ) -> None:
         self._shortens = shortens
-        self._model, self._names, self._goals, self._options = model, names, dict(goals), options
+        self._model, self._names, self._selected, self._options = model, names, dict(goals), options
+        # An ending pursues the goals in turn, and one may need the requests of another. So all are pursued, or a verdict
+        # would depend on the selection.
+        declared = list_applicable_goals(model) if goals.keys() & list_goals(type(model)).keys() else {}
+        self._goals = declared | self._selected
         self._free, self._meter = list_free(model, free), options.start_meter()
         self._meter.walking = True
         # Even a bound that the user has fixed must not look like the end of progress.
@@ -170,16 +174,24 @@ class Simulation:
 
     def screen_goals(self, steps: int) -> dict[str, int]:
         """Drop each goal as soon as a run misses it. Return how many endings have reached each of the others."""
-        for subject in self._rotate(steps, lambda: not self._goals):
+        for subject in self._rotate(steps, lambda: not self._selected):
             # A goal may raise in a state that it was not written for.
             with suppress(TooManyValues, SpecError):
                 if isinstance(finding := self._take(subject, is_suspect=False), Stalled):
-                    del self._goals[finding.progress.unmet]
-        return {name: sum(each.runs.endings[name] for each in self._subjects) for name in self._goals}
+                    del self._goals[finding.progress.unmet], self._selected[finding.progress.unmet]
+        return {name: sum(each.runs.endings[name] for each in self._subjects) for name in self._selected}
 
-    def visit(self, around: Callable[[], AbstractContextManager[None]], is_done: Callable[[], bool]) -> None:
+    def visit(
+        self,
+        around: Callable[[], AbstractContextManager[None]],
+        is_done: Callable[[], bool],
+        steps: int = STEPS // 2,
+        *,
+        in_place: bool = False,
+    ) -> None:
         """Take runs for their side effects, each inside a context. They have only the faults that the spec allows."""
-        for subject in self._rotate(STEPS // 2, is_done):
+        self._in_place = in_place and can_run_in_place(self._model)
+        for subject in self._rotate(steps, is_done):
             subject.runs.forbid_duplicates()
             with suppress(TooManyValues), around():
                 self._take(subject, is_suspect=False)
@@ -208,7 +220,7 @@ class Simulation:
             text = f"the goal `{name}` was not checked. {reason}"
             diagnostics.append(Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=name))
         commands = [command for each in self._subjects[:1] for command in each.runs.instance.list_commands()]
-        for name, goal in self._goals.items():
+        for name, goal in self._selected.items():
             if goal.matching and not any(hasattr(command, goal.matching) for command in commands):
                 text = f"the goal `{name}` counted any reply. No request has the field `{goal.matching}`."
                 diagnostics.append(Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=name))
@@ -251,7 +263,7 @@ class Simulation:
                 f"reached in {counted(endings[name], 'fault-free ending')}",
                 accepts_samples=True,
             )
-            for name, goal in self._goals.items()
+            for name, goal in self._selected.items()
         ]
 
     def _start(self) -> None:
@@ -340,6 +352,9 @@ class Simulation:
                 self._bounds.is_stuck_anyway, runs.instance, finding
             ):
                 runs.excuse_stall()
+                return None
+            if isinstance(finding, Stalled) and finding.progress.unmet not in self._selected:
+                del self._goals[finding.progress.unmet]
                 return None
             if isinstance(finding, Violated) and confine(self._bounds.is_artefact, runs.instance, finding):
                 return None

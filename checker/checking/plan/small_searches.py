@@ -49,7 +49,7 @@ def search_uncompiled(
         is_limited = any(each.code in LIMIT_CODES for each in result.warnings) or any(
             bound.guessed for bound in result.bounds_reached
         )
-        if result.holds and not (result.stopped or is_limited) and result.states is not None:
+        if result.has_passed and not (result.stopped or is_limited) and result.states is not None:
             states = max(1, result.states.distinct * counts.distinct // unreduced)
             return evolve(result, states=evolve(result.states, distinct=states))
     return None

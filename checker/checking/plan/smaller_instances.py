@@ -5,7 +5,7 @@ which deadlock and liveness were checked. Otherwise it stays inconclusive, and t
 the smaller instance fails, or if the user has named a property that only that instance covers.
 
 A smaller instance first has one request and no crash, then lower bounds, and only then fewer nodes. If none
-finishes, the warning says that deadlock and liveness were not checked.
+finishes, the warning says that deadlock and liveness were not checked, which for liveness is a gap.
 """
 
 from collections.abc import Iterator, Sequence
@@ -49,7 +49,7 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
             )
             recheck.warnings.append(Diagnostic(WarningCode.SMALLER_INSTANCE, text))
             return
-        if result.holds and result.states is not None:
+        if result.has_passed and result.states is not None:
             smaller = WithLarger(constants, "holds", result.states.distinct, only=tuple(names))
             smaller = evolve(smaller, cluster=result.cluster, is_smaller=True)
             break
@@ -62,7 +62,9 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
             recheck.tried.append(cut)
         recheck.first = _add_witnesses(unbounded, first)
         if names:
-            recheck.warnings.append(_warn(names, smaller))
+            recheck.warnings.append(
+                _warn(names, smaller, has_claims=any(prop.kind == "temporal" for prop in left))
+            )
     elif smaller is not None and first.unfinished is not None:
         recheck.first = evolve(first, unfinished=evolve(first.unfinished, cheaper=()))
     if smaller is not None:
@@ -134,11 +136,12 @@ def _add_witnesses(unbounded: Result, first: Result) -> Result:
     )
 
 
-def _warn(names: Sequence[str], smaller: WithLarger | None) -> Diagnostic:
+def _warn(names: Sequence[str], smaller: WithLarger | None, *, has_claims: bool) -> Diagnostic:
     listed, verb = ", ".join(f"`{name}`" for name in names), "were" if names[1:] else "was"
     scope = f"checked only with {format_constants(smaller.constants)}" if smaller else "not checked"
     text = (
         f"{listed} {verb} {scope}. That needs the bounded search, which is out of reach with the model's own constants. "
         "--no-larger-bounds runs it without a limit."
     )
-    return Diagnostic(WarningCode.SMALLER_INSTANCE, text)
+    is_gap = has_claims and smaller is None
+    return Diagnostic(WarningCode.CLAIM_NOT_CHECKED if is_gap else WarningCode.SMALLER_INSTANCE, text)

@@ -17,6 +17,7 @@ from checker.checking.plan.recheck import (
     explain_error,
     format_constants,
     list_reached,
+    list_taken,
 )
 from checker.checking.plan.simulation import SIMULATED
 from checker.checking.plan.wide_walks import walk_widely
@@ -92,7 +93,7 @@ class WalkStage:
             return self._walk_in_python(start, names)
         if attempt.outcome == "violated":
             return self.recheck.report_violation(result, attempt)
-        self.recheck.tried.append(evolve(attempt, reached=list_reached(result)))
+        self.recheck.tried.append(evolve(attempt, reached=list_reached(result), taken=list_taken(result)))
         if not (start and attempt.sample and attempt.sample.abandoned):
             return None
         text = (

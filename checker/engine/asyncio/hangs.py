@@ -33,6 +33,7 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.components import find_shortest_path, list_bottom_components
 from checker.engine.search.search import DEADLOCK, Checks
 from checker.engine.search.system import faults_of
+from checker.lang.errors import Location
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.exploration import Exploration, Move, TemporalOutcome, Violation
 
@@ -77,10 +78,39 @@ class HangFinder:
             for component in self._list_components(only_processes=True):
                 if self._tables.have_returned(component[0]):
                     exploration = self._check_end(exploration, component, pending, lasts=False)
+        for name in (each for each in pending if each in self._tabulation.at_end):
+            self._check_forgotten_tasks(name)
         if not self._warnings:
             return exploration
         outcome = TemporalOutcome("", True, "", warnings=tuple(self._warnings.values()))
         return evolve(exploration, findings=(*exploration.findings, outcome))
+
+    def _check_forgotten_tasks(self, name: str) -> None:
+        """Warn if an @at_end property needs a task that outlives its process, since `asyncio.run` would cancel that."""
+        holds, steps, stored = self._tabulation.at_end[name], self._tabulation.view.steps, set(self._states)
+
+        def list_forgotten(state: Configuration) -> dict[str, Location]:
+            statuses = (pair for local in state[2:] for pair in local.heap.statuses.items())
+            owners = ((self._tables.instances[index], status.forgotten) for index, status in statuses)
+            return {owner.process: at for owner, at in owners if at and not owner.daemon}
+
+        def moves_from(state: Configuration) -> Iterator[Move]:
+            for action, _, after in self._system.successors(state):
+                step = steps.get(self._system.action_names[action])
+                is_cancelled = step is not None and step.process.name in list_forgotten(state)
+                if after in stored and not is_cancelled and action not in self._faults:
+                    yield Move(after)
+
+        for state in filter(self._tables.have_returned, self._states):
+            if (forgotten := list_forgotten(state)) and not find_shortest_path(
+                [Move(state)], moves_from, attrgetter("state"), lambda move: holds(None, move.state)
+            ):
+                process, at = next(iter(forgotten.items()))
+                text = (
+                    f"`{name}` holds only if a task runs on after `{process}` has returned. `asyncio.run` would cancel "
+                    "that task. Await it, or start it in a `TaskGroup`."
+                )
+                self._warnings.setdefault(at, Diagnostic(WarningCode.END_NOT_CHECKED, text, at, name))
 
     def _has_cycle(self) -> bool:
         """True if the recorded steps of the processes form a cycle."""
@@ -166,7 +196,7 @@ class HangFinder:
         if about_end and self._writes(component):
             if lasts or any(self._find_state(name, component) for name in about_end if name != END):
                 text = BUSY_DAEMON.format("; ".join(self._tabulation.view.whereabouts(component[0])))
-                self._warnings.setdefault(BUSY_DAEMON, Diagnostic(WarningCode.HIDDEN_DEADLOCK, text))
+                self._warnings.setdefault(BUSY_DAEMON, Diagnostic(WarningCode.END_NOT_CHECKED, text))
             return exploration
         for name in about_end:
             if (state := self._find_state(name, component)) is not None:

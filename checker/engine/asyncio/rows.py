@@ -1,11 +1,12 @@
 """The table of one machine: for a heap and an event, the next heaps. A missing row is computed by a rerun."""
 
 import ast
+from asyncio import TaskGroup
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import count, takewhile
-from types import CodeType
+from types import FrameType
 from typing import Any, NamedTuple
 
 from attrs import define, field
@@ -18,6 +19,7 @@ from checker.engine.asyncio.shared_state import Memo, Value, View
 from checker.engine.asyncio.snapshots import Path, Unstorable
 from checker.engine.asyncio.step import Blocked, Script, list_scripts
 from checker.frontend.display.process_view import format_place
+from checker.frontend.references import static_value
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.owners import Owner, owner_of
@@ -78,6 +80,8 @@ class Status(NamedTuple):
     is_endless: bool = False
     unretrieved: str = ""
     failure: str = ""
+    forgotten: Location | None = None
+    """A line of a task that the process has left behind without cancelling it."""
 
     @property
     def has_returned(self) -> bool:
@@ -451,17 +455,19 @@ def _describe(run: Run, index: int) -> Status:
         is_ready and own.remaining > 0,
         ((at, ""),) if at else tuple(filter(None, map(describe_stack, stacks))),
         (len(own.ready), *instructions, *own.position),
-        any(_is_in_endless_loop(frame.f_code, frame.f_lineno) for stack in stacks[:1] for frame in stack),
+        any(_is_in_endless_loop(frame) for stack in stacks[:1] for frame in stack),
         run.describe_unretrieved(index),
+        forgotten=None if is_running else run.locate_forgotten_task(index),
     )
 
 
-def _is_in_endless_loop(code: CodeType, line: int) -> bool:
+def _is_in_endless_loop(frame: FrameType) -> bool:
+    code, line = frame.f_code, frame.f_lineno
     node = source.code_node(code) if owner_of(code.co_filename) in (Owner.USER, Owner.LIBRARY) else None
     nodes = [each for each in ast.walk(node) if isinstance(each, ast.stmt)] if node else []
     around = [each for each in nodes if each.lineno <= line <= (each.end_lineno or 0)]  # outermost first
     # A handler around the loop shows that an exception is meant to end it.
-    unguarded = takewhile(lambda each: not _may_catch(each), around)
+    unguarded = takewhile(lambda each: not _may_catch(each, frame), around)
     return any(
         isinstance(loop, ast.While)
         and isinstance(loop.test, ast.Constant)
@@ -470,7 +476,9 @@ def _is_in_endless_loop(code: CodeType, line: int) -> bool:
     )
 
 
-def _may_catch(node: ast.stmt) -> bool:
+def _may_catch(node: ast.stmt, frame: FrameType) -> bool:
     if isinstance(node, ast.With | ast.AsyncWith):
-        return any(word in ast.unparse(item) for item in node.items for word in ("suppress", "timeout"))
+        # A lock or a transaction comes from a local object. What a module provides may be `suppress` or `timeout`.
+        makers = (static_value(getattr(x.context_expr, "func", x), frame.f_globals.get) for x in node.items)
+        return any(callable(maker) and maker is not TaskGroup for maker in makers)
     return isinstance(node, ast.Try) and bool(node.handlers)

@@ -25,6 +25,7 @@ from checker.lang.node_handlers import parts_of
 from checker.lang.owners import is_spec_file, is_user_function
 from checker.lang.plain import python_class
 from checker.lang.protocol import NodeProtocol
+from checker.lang.system_cluster import list_environment_methods
 from checker.lang.types import Fault
 from checker.lang.world import Asking, Firing, Starting
 from checker.lang.wrappers import as_written
@@ -40,7 +41,14 @@ def _context_notes(
         return (
             f"It happened in the state {show(view.visible(state))}, in which {'; '.join(view.whereabouts(state, [instance]))}.",
         )
-    where = "" if state is None else f" in the state {show(view.visible(state))}."
+    if (
+        parts_of(cls := type(declaration.model))
+        and action.name in list_environment_methods(cls)
+        and state is not None
+    ):
+        event = " ".join(show(each) for each in arguments if not isinstance(each, frozenset))
+        return (f"It happened in the step {event}, in {_describe_state(declaration, state)}.",)
+    where = "" if state is None else f" in {_describe_state(declaration, state)}."
     return (f"It happened in {step}{where}",)
 
 
@@ -51,7 +59,17 @@ def _in_state(state: State, error: SpecError) -> SpecError:
 
 
 def _state_note(declaration: Declaration, state: State) -> str:
-    return f"It happened in the state {show(ProcessView(declaration).visible(state))}."
+    return f"It happened in {_describe_state(declaration, state)}."
+
+
+def _describe_state(declaration: Declaration, state: State) -> str:
+    """Of a cluster of node classes, show only the nodes. The trace has the messages."""
+    visible = ProcessView(declaration).visible(state)
+    if not parts_of(type(declaration.model)):
+        return f"the state {show(visible)}"
+    return "a state in which " + " and ".join(
+        f"{show(name)} is {show(node)}" for name, node in visible.nodes.items()
+    )
 
 
 def _call_arguments(declaration: Declaration, state: State | None, arguments: Arguments) -> Arguments:

@@ -73,7 +73,8 @@ WARNINGS = {
 
 def warn_of_hang(activity: Activity, whereabouts: Iterable[str]) -> Diagnostic:
     """Return the warning for an activity in `WARNINGS`, which may or may not be a deadlock."""
-    code = WarningCode.CLOCK_HORIZON if activity is Activity.FAILING else WarningCode.HIDDEN_DEADLOCK
+    gaps = {Activity.FAILING: WarningCode.CLOCK_HORIZON, Activity.UNKNOWN: WarningCode.END_NOT_CHECKED}
+    code = gaps.get(activity, WarningCode.HIDDEN_DEADLOCK)
     return Diagnostic(code, WARNINGS[activity].format("; ".join(whereabouts)))
 
 

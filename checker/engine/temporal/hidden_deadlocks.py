@@ -38,7 +38,7 @@ NO_END = {
         "later one.",
     ),
     Activity.BOUNDED: Diagnostic(
-        WarningCode.HIDDEN_DEADLOCK,
+        WarningCode.END_NOT_CHECKED,
         "the processes cannot end within the bounds. Either a loop never succeeds, or a bound is too low for its "
         "last steps.",
     ),
@@ -140,7 +140,7 @@ def check_hidden_ends(
                 exploration = evolve(exploration, violations=(*exploration.violations, trace))
     if busy is None:
         return exploration
-    warning = Diagnostic(WarningCode.HIDDEN_DEADLOCK, BUSY_DAEMON.format("; ".join(view.whereabouts(busy))))
+    warning = Diagnostic(WarningCode.END_NOT_CHECKED, BUSY_DAEMON.format("; ".join(view.whereabouts(busy))))
     unviolated = [predicate.name for predicate in pending if predicate.name != guard]
     outcomes = (TemporalOutcome(name, True, "", warnings=(warning,)) for name in unviolated[:1])
     return evolve(exploration, findings=(*exploration.findings, *outcomes))

@@ -26,7 +26,10 @@ from checker.frontend.lowering.lowered import (
 from checker.frontend.traversal import reach
 from checker.lang import source
 from checker.lang.errors import Location
+from checker.lang.node_class import handlers_of
+from checker.lang.node_handlers import parts_of
 from checker.lang.plain import ABSENT, build, options_of, python_class, record_class
+from checker.lang.system_cluster import list_environment_methods
 from checker.lang.types import MapType, RecordType
 from checker.lang.values import Map, Sort
 
@@ -38,6 +41,13 @@ FAULTS = {
     Resumption.DROPPED: "a late call is dropped",
     Resumption.CRASH: "crashes",
 }
+
+EVENTS = {
+    "network_delivers": ("message", "the delivery of a message"),
+    "timer_fires": ("timer", "a timeout"),
+    "client_requests": ("request", "a request"),
+}
+"""The standard actions that run the handlers of node classes, each with the type of its event and its title."""
 
 IMPLICIT = ("start", "reply", "join")
 """The kinds of waits that do not correspond to an await of their own in the source."""
@@ -210,6 +220,8 @@ class ProcessView:
     def title(self, action: str) -> str:
         """Name an action in a sentence: one of the user's by its name, and a step of a process by its await."""
         step = self.steps.get(action)
+        if action in EVENTS and parts_of(type(self._declaration.model)):
+            return EVENTS[action][1]
         return f"`{action}`" if step is None else f"{step.process.name}: {self.label(action)}"
 
     def label(self, action: str, arguments: Sequence[Any] = ()) -> str:
@@ -242,6 +254,10 @@ class ProcessView:
         Of the steps of processes, these are the awaits that a run without faults could pass, judging by the code
         alone. An await that was inlined in several places needs to be passed in only one.
         """
+        if parts := parts_of(cls := type(self._declaration.model)):
+            kinds = {handler.kind for part in parts for handler in handlers_of(part.code)}
+            standard = list_environment_methods(cls).keys() - {x for x in EVENTS if EVENTS[x][0] in kinds}
+            untaken = [name for name in untaken if name not in standard]
         uses = {name: set(map(_callee, calls)) for name, calls in self._calls.items()}
         normal = {name: step.start for name, step in self.steps.items() if step.start and not step.outcome}
         uses |= {point.frame.__name__: {name} for name, point in normal.items()}

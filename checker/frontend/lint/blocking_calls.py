@@ -35,8 +35,8 @@ _SUBSCRIPTS = {ast.Load: "__getitem__", ast.Store: "__setitem__", ast.Del: "__de
 
 
 @once_per_class
-def find_blocking_calls(cls: type[Any]) -> tuple[Location, Location] | None:
-    """Return two blocking calls that may fall into one step of a model's process, or None."""
+def find_blocking_calls(cls: type[Any]) -> list[tuple[Location, Location]]:
+    """Return pairs of blocking calls that may fall into one step of a model's process: one for each later call."""
     roles = {getattr(cls, name): role.kind for name, role in roles_in(cls).items()}
     processes, initial = ([each for each in roles if roles[each] == kind] for kind in ("process", "initial"))
     processes = [each for each in processes if not is_blocking(each)]
@@ -56,7 +56,7 @@ def find_blocking_calls(cls: type[Any]) -> tuple[Location, Location] | None:
                 ):
                     blocking.add(name)
     if not blocking:
-        return None
+        return []
     functions = (
         each
         for each in map(inspect.unwrap, Reachable(processes, [cls, *classes]).functions)
@@ -66,7 +66,7 @@ def find_blocking_calls(cls: type[Any]) -> tuple[Location, Location] | None:
     flow = _Flow(blocking, targets)
     for target in targets:
         flow.call(target.node, target, None)
-    return next(iter(flow.pairs), None)
+    return [*{(pair[1].file, pair[1].line): pair for pair in reversed([*flow.pairs])}.values()][::-1]
 
 
 class _Flow:

@@ -77,8 +77,8 @@ def _list_bindings(body: Iterable[ast.AST]) -> Iterator[tuple[str, ast.expr]]:
                 yield from ((name, value) for name in map(_name_of, ast.walk(target)) if name)
             case ast.FunctionDef(name, arguments) | ast.AsyncFunctionDef(name, arguments):
                 yield from ((name, each) for each in (*arguments.defaults, *arguments.kw_defaults) if each)
-            case ast.If(test) if "__name__" in ast.unparse(test):
-                pass
+            case ast.If(ast.Compare(ast.Name("__name__"), [ast.Eq()], [ast.Constant("__main__")])):
+                yield from _list_bindings(node.orelse)
             case ast.stmt():
                 yield from _list_bindings(ast.iter_child_nodes(node))
 

@@ -113,7 +113,7 @@ def _prove_by_detour(request: ProofRequest, session: Session) -> Result | None:
     with session.time_share(DETOUR_SHARE), session.time_limit(seconds, "any size"):
         general = _ClusterProver(request, session, any_size=True, is_detour=True).run()
     has_own_size = dict(general.constants) == constants_of(request.declaration.model)
-    return general if general.holds or (general.violated and has_own_size) else None
+    return general if general.has_passed or (general.violated and has_own_size) else None
 
 
 def _prove_one_size(request: ProofRequest, session: Session) -> Result:
@@ -155,7 +155,7 @@ def _prove_with_negatives(request: ProofRequest, session: Session) -> Result | N
         ).run()
     if result.violated:
         return result
-    if not result.holds:
+    if not result.has_passed:
         return None
     assert result.proof is not None
     free = [SMALLEST_INT] if SAMPLE_CONSTANTS[int] in result.proof.any_bound else []
@@ -483,7 +483,7 @@ class _ClusterProver:
             tuple(properties) if request.refined is None else request.refined.convert_results(properties)
         )
         result = evolve(result, properties=results, verdict=overall(results))
-        if result.holds:
+        if result.has_passed:
             return result
         return evolve(result, stopped=result.stopped or self._session.out_of_budget() or None)
 

@@ -7,11 +7,12 @@ from typing import Any
 
 import attrs
 
+from checker.checking.accepted import is_accepted, list_project_codes
 from checker.checking.plan.larger_instances import raise_bounds
 from checker.frontend.display.changes import changes
 from checker.lang.errors import CallError
 from checker.lang.model import constants_of
-from checker.result.diagnostics import WarningCode
+from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.difference import Difference, Obstacle, Unrun, with_confirmation
 from checker.result.result import Result
 from checker.tools.diff import lost_work, shared_steps
@@ -145,6 +146,15 @@ def with_coverage(
     parts = parts or [(part, True) for part in find_unrun(old_parts, old_models, pair.searching)]
     if parts and pair.searching.is_over():  # they may only have lacked the time to run
         parts, diff = [], attrs.evolve(diff, cut_short=True)
+    codes = list_project_codes(pair.new.cls, diff.new) if parts else frozenset()
+    gaps = {
+        x: Diagnostic(WarningCode.CODE_NOT_RUN, f"`{x.text}` never ran.", x.at)
+        for x, is_old in parts
+        if not is_old
+    }
+    accepted = {part: gap for part, gap in gaps.items() if is_accepted(gap, codes)}
+    parts = [each for each in parts if each[0] not in accepted]
+    listed = {gap.at for gap in diff.accepted}
     unrun = (Unrun(part.text, part.routine.name, part.at, is_old) for part, is_old in parts)
     restarts = pair.faults[1].limits.get("crashes")
     retries = [part for part in new_parts if part.decides_retry]
@@ -154,6 +164,7 @@ def with_coverage(
         diff,
         changed_lines=max(len(old_parts), len(new_parts)),
         unrun=tuple(unrun),
+        accepted=(*diff.accepted, *(gap for gap in accepted.values() if gap.at not in listed)),
         volatile=()
         if restarts
         else tuple(sorted(pair.faults[0].durable_fields - pair.faults[1].durable_fields)),

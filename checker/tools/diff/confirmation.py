@@ -117,7 +117,7 @@ class _Recheck:
             self._record(result, limits)
             return self._search(limits)
         codes = {warning.code for warning in result.warnings}
-        if not result.holds or WarningCode.GUESSED_BOUND in codes:
+        if not result.has_passed or WarningCode.GUESSED_BOUND in codes:
             return False
         self.warnings = [warning for warning in self.warnings if warning.code in codes]
         self.searched |= {limit: max(value, self.searched[limit]) for limit, value in limits.items()}

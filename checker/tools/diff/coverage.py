@@ -13,19 +13,18 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from itertools import islice
 from types import CodeType
 from typing import Any
 
 from attrs import field, frozen
 
+from checker.checking.novel_steps import list_novel_steps
 from checker.checking.plan.simulation import can_simulate
-from checker.engine.coroutine_replay.frontier import Frontier
 from checker.engine.declare import declare, declare_tabulated
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.reference.watchdog import Watchdog
-from checker.engine.search.system import OutOfBudget, State
-from checker.frontend.code_tracer import CodeTracer
+from checker.engine.search.system import OutOfBudget
+from checker.frontend.code_tracer import CodeTracer, find_instructions
 from checker.frontend.marks import roles_in
 from checker.frontend.reader import has_processes
 from checker.lang import source
@@ -33,7 +32,6 @@ from checker.lang.errors import Location, QuorateError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.introspection import signature
 from checker.lang.model import Model
-from checker.lang.source import nested_code
 from checker.tools.diff.assertions import is_failure
 from checker.tools.diff.reached_code import is_own
 from checker.tools.diff.searching import Searching
@@ -71,22 +69,7 @@ class Part:
 
     def find_instructions(self) -> dict[CodeType, frozenset[int]]:
         """Return the offsets of the instructions within its source. A declaration has none."""
-        node: Any = self.node
-        first, last = (node.lineno, node.col_offset), (node.end_lineno, node.end_col_offset)
-        offsets = {
-            code: frozenset(
-                2 * index
-                for index, (line, end_line, column, end_column) in enumerate(code.co_positions())
-                if line
-                and (
-                    line == first[0]
-                    if column is None  # as with `python -X no_debug_ranges`
-                    else first <= (line, column) and (end_line, end_column) <= last
-                )
-            )
-            for code in nested_code(self.routine.function.__code__)
-        }
-        return {code: each for code, each in offsets.items() if each}
+        return find_instructions(self.routine.function.__code__, self.node)
 
 
 def list_changed_parts(
@@ -197,18 +180,6 @@ def find_unrun(parts: Sequence[Part], instances: Iterable[Model[Any]], searching
 def _explore(model: Model[Any], limit: int, tracer: CodeTracer, searching: Searching) -> None:
     """Expand states, the most novel first. A new declaration has nothing memoised, so all code really runs."""
     system = ReferenceSystem(declare_tabulated(model) if has_processes(model) else declare(model))
-    frontier, seen = Frontier[State](), set[State]()
-
-    def add(states: Iterable[State]) -> None:
-        with tracer.installed():
-            states = list(states)
-        for state in states:
-            if state not in seen and system.fault(state, None) is None and system.inside(state):
-                seen.add(state)
-                frontier.add(state, state)
-
-    add(islice(system.initial(), limit))
-    for _ in range(limit):
-        if not (frontier and tracer.unrun) or searching.is_over():
+    for _ in list_novel_steps(system, limit, tracer.installed):
+        if not tracer.unrun or searching.is_over():
             break
-        add(after for _, _, after in system.successors(frontier.pop()))

@@ -36,6 +36,7 @@ from functools import partial
 
 import attrs
 
+from checker.checking.accepted import apply_acceptance
 from checker.checking.plan.budgets import FIRST_STATES, PYTHON_COST
 from checker.engine.reference.watchdog import Watchdog
 from checker.engine.search.budget import Progress
@@ -80,13 +81,7 @@ from checker.tools.diff.weakenings import (
     with_old_history,
 )
 
-RECHECK_GAPS = (
-    NoteCode.BOUNDED_NETWORK,
-    NoteCode.NETWORK_ASSUMPTION,
-    NoteCode.BEYOND_CLAIMS,
-    WarningCode.BEHAVIOURS_ABANDONED,
-    WarningCode.CLAIM_NOT_CHECKED,
-)
+RECHECK_GAPS = (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION, NoteCode.BEYOND_CLAIMS)
 """The codes that say what the recheck of the new version could not cover."""
 
 
@@ -155,6 +150,8 @@ def _compare_pair(pair: VersionPair) -> Difference:
         warnings=tuple(
             each for each in new.warnings if each.code in LIMIT_CODES and each.code not in skipped
         ),
+        accepted=new.accepted,
+        is_unchanged=pair.is_unchanged(),
         rolling=pair.request.rolling,
         given_to_one=given_to_one(pair.request.constants, pair.old.cls, pair.new.cls),
         not_lowered=pair.searching.obstacle,
@@ -202,8 +199,8 @@ def _with_old_definitions(pair: VersionPair, diff: Difference, new: Result) -> t
     if diff.still_failing and not diff.lost and not pair.is_unchanged():
         with pair.searching.phase("rechecking the other properties"):
             diff, new = with_larger_bounds(pair, diff, new)
-    gaps = (note for note in new.notes if note.code in RECHECK_GAPS)
-    diff = attrs.evolve(diff, warnings=(*diff.warnings, *gaps))
+    gaps = (note for note in new.notes if note.code in RECHECK_GAPS or note.is_gap)
+    diff = attrs.evolve(diff, warnings=tuple(dict.fromkeys((*diff.warnings, *gaps))))
     for larger in list_rechecks(pair, new):
         if not diff.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
             with pair.searching.phase("old definitions with larger bounds"):
@@ -253,6 +250,7 @@ def _search_new(pair: VersionPair) -> Result:
             max_states=FIRST_STATES if pair.is_unchanged() else None,
             python_states=FIRST_STATES // PYTHON_COST if pair.is_unchanged() else None,
         )
+    new = apply_acceptance(new, pair.new.cls)
     if pair.request.on_first_result is not None and not searching.has_announced:
         searching.has_announced = bool(new.violated)
         pair.request.on_first_result(new)
@@ -318,7 +316,12 @@ def _with_confirmed_gains(
         outcomes |= dict.fromkeys(liveness, Confirmation(obstacle=Obstacle.MOVED_STEP, detail=action))
     properties = (with_confirmation(prop, outcomes.get(prop.name)) for prop in diff.properties)
     is_lifted = any(outcome.obstacle is None for outcome in outcomes.values())
-    warnings = tuple(text for text in diff.warnings if not is_lifted or text.code in RECHECK_GAPS)
+    lifted = (
+        (WarningCode.CLOCK_HORIZON, WarningCode.NO_EXPIRY, WarningCode.FAULT_NOT_INJECTED)
+        if is_lifted
+        else ()
+    )
+    warnings = tuple(text for text in diff.warnings if text.code not in lifted)
     return attrs.evolve(diff, properties=tuple(properties), warnings=warnings)
 
 

@@ -188,7 +188,7 @@ class Rolling:
             return sampled
         other = searching.check_unbounded(model, names)
         is_decided = other is not None and (
-            other.violated or (other.holds and len(other.properties) == len(names))
+            other.violated or (other.has_passed and len(other.properties) == len(names))
         )
         return other if other is not None and is_decided else check()
 

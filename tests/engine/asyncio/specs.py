@@ -2,8 +2,8 @@
 
 from textwrap import dedent, indent
 
-from checker.api import check
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 TEMPLATE = """
 import datetime, json, os, secrets, socket, threading, uuid

@@ -2,9 +2,9 @@
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import SpecError
 from tests.engine.asyncio.specs import at_end, build, codes, run, violated_names
+from tests.one_search import check
 
 CALLS = """
 for name, call in [("get", s.db.get), ("add", s.db.add), ("other", s.other.get)]:

@@ -2,10 +2,11 @@
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.lang.errors import SpecError
 from checker.report.text import render
 from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated_names
+from tests.one_search import check
 
 INCREMENT = """
 async def increment():

@@ -5,10 +5,10 @@ import re
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import SpecError
 from checker.report.behaviour import violation_lines
 from tests.engine.asyncio.specs import at_end, build, run, violated_names
+from tests.one_search import check
 
 TOP = "import random, subprocess, time\nEND = []"
 

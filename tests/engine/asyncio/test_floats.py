@@ -2,9 +2,10 @@
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.lang.errors import SpecError
 from tests.engine.asyncio.specs import always, at_end, build, run, violated_names
+from tests.one_search import check
 
 TOP = "import math\nclass Celsius(float): ..."
 

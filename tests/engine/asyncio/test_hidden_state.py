@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import SpecError
 from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated_names
+from tests.one_search import check
 
 COUNTERS = {
     "global": ("COUNT = 0\ndef fresh():\n    global COUNT\n    COUNT += 1\n    return COUNT"),

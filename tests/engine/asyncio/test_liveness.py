@@ -6,10 +6,10 @@ from textwrap import indent
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import SpecError
 from checker.library.discovery import find
 from tests.engine.asyncio.specs import build, codes, violated_names
+from tests.one_search import check
 from tests.unlowered import run
 
 IMPORTS = """

@@ -4,12 +4,12 @@ from textwrap import indent
 
 import pytest
 
-from checker.api import check
 from checker.checking import widening
 from checker.lang.errors import SpecError
 from checker.report.behaviour import violation_lines
 from checker.result.result import Evidence
 from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated_names
+from tests.one_search import check
 
 TOP = "import contextlib, random, signal, time\nfrom quorate import Pauses"
 

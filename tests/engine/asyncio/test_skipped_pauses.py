@@ -1,9 +1,9 @@
 """A search of blocking processes starts without pauses of the clock, and must say so if it gets no further."""
 
 import pytest
-from quorate import check
 
 from tests.engine.asyncio.specs import always, build
+from tests.one_search import check
 
 LEASE = """
     start = time.time()

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import SpecError
 from checker.library.discovery import find
 from tests.engine.asyncio.specs import at_end, codes, run, violated_names
+from tests.one_search import check
 
 PROGRAMS = Path(__file__).with_name("stand_ins")
 FAILING = {

@@ -8,10 +8,10 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.engine.native import cache
 from checker.engine.native.cache import RUNTIME
 from checker.engine.native.remedies import ZIG_COMMAND
+from tests.one_search import check
 
 MACHINES = {
     "arm64-apple-macosx11": ["any-darwin-any", "any-macos-any"],

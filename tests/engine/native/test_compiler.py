@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
 from checker.checking.engines import MAX_TRIAL_STATES
 from tests.engine.search.models import Counter
+from tests.one_search import check
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the compiler here is a shell script")
 

@@ -6,13 +6,13 @@ from unittest.mock import Mock
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import SpecError
 from checker.lang.source import line_text
 from checker.report.caveats import list_caveats
 from checker.result.diagnostics import NoteCode
 from checker.result.result import Result
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SELECTIONS = """
 from itertools import combinations, permutations, product

@@ -10,7 +10,6 @@ from typing import Any
 import psutil
 import pytest
 
-from checker import check
 from checker.engine.native import cache, flags, optimised_build
 from checker.engine.native.audit import Audit
 from checker.engine.native.engine import NativeSearch
@@ -18,6 +17,7 @@ from checker.engine.native.optimised_build import BackgroundBuild, Superseded
 from checker.engine.search.budget import Budget, Meter, Progress
 from checker.result.result import Result
 from specs.transactions.two_phase_commit import TwoPhaseCommitUnilateralAbort
+from tests.one_search import check
 
 SOURCE = cache.Source("int answer(void) { return 42; }\n", "model", "identity")
 

@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.engine.native.cache import RUNTIME
 from checker.engine.native.quick_build import model_unit, runtime_unit
 from checker.library.discovery import library
@@ -17,6 +16,7 @@ from tests.engine.native.cross_compilation import COMPILERS, MACHINES, WARNINGS,
 from tests.engine.native.runtime.harness import MODELS
 from tests.engine.native.specs import Ladder
 from tests.manifest import PYTHON_ONLY
+from tests.one_search import check
 
 CYCLES = RUNTIME.parent / "cycles"
 

@@ -7,11 +7,12 @@ import psutil
 import pytest
 from attrs import evolve
 
-from checker import check, simulate
+from checker import simulate
 from checker.engine.native import cache, quick_build
 from checker.engine.native.compiler import require_compiler
 from checker.lang.errors import CallError
 from checker.library.discovery import find
+from tests.one_search import check
 
 UNIT = cache.Unit("int answer(void) { return 42; }\n", "model")
 

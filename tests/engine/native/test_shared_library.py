@@ -5,25 +5,13 @@ from typing import Annotated
 
 import pytest
 from attrs import Factory, evolve, frozen
-from quorate import (
-    Bag,
-    Between,
-    Capacity,
-    Map,
-    MaxLen,
-    Model,
-    SearchBound,
-    action,
-    always,
-    check,
-    initial,
-    one_of,
-)
+from quorate import Bag, Between, Capacity, Map, MaxLen, Model, SearchBound, action, always, initial, one_of
 
 from checker.checking.one_check import run_check
 from checker.engine.native import compiled_model
 from checker.engine.search.options import CheckOptions, WidestInstance
 from checker.lang.errors import SpecError
+from tests.one_search import check
 
 Number = Annotated[int, Between(0, "most")]
 

@@ -1,8 +1,8 @@
 import pytest
-from quorate import check
 
 from checker.engine.network import properties
 from tests.engine.network.oracle import assert_replays, load
+from tests.one_search import check
 
 
 @pytest.fixture(autouse=True)

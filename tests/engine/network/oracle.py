@@ -5,7 +5,7 @@ from itertools import count, pairwise
 from pathlib import Path
 
 from attrs import evolve
-from quorate import Bag, check
+from quorate import Bag
 
 from checker.engine.declare import declare
 from checker.engine.network.shared import HistoryCountsIdleSteps
@@ -15,6 +15,7 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.tables.engine import Engine, Reductions
 from checker.engine.tables.system import Scope
 from checker.library.discovery import load_file
+from tests.one_search import check
 
 _numbers = count()
 

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 from click.testing import CliRunner
-from quorate import SpecError, StopReason, WarningCode, check
+from quorate import SpecError, StopReason, WarningCode
 
 from checker.checking import unbounded
 from checker.cli.app import group
@@ -23,6 +23,7 @@ from tests.engine.network.pings import (
     write_property,
     write_spec,
 )
+from tests.one_search import check
 
 FAILS, HOLDS = write_property(BELOW_TWO, "below_two"), write_property(BELOW_THREE, "below_three")
 REACHED = write_property(f"not {BELOW_TWO}", "two", "sometimes")

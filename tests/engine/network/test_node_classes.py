@@ -1,7 +1,7 @@
 """The unbounded search calls node classes directly, and audits only the calls that may have distinguished nodes."""
 
 import pytest
-from quorate import SpecError, check
+from quorate import SpecError
 
 from checker.engine.declare import declare
 from checker.engine.network.shared import SharedStates
@@ -10,6 +10,7 @@ from checker.engine.network.transitions import ClusterTransitions
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.tables.engine import Engine
 from tests.engine.network.oracle import Recorder, load
+from tests.one_search import check
 
 SPEC = """
 import heapq

@@ -1,8 +1,9 @@
 """The engine's candidates become traces of models that restrict their network."""
 
-from quorate import check, evolve, frozen
+from quorate import evolve, frozen
 
 from specs.consensus.paxos_register import PaxosRegister
+from tests.one_search import check
 
 
 @frozen

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
 from checker.lang.errors import SpecError
 from tests.lang.mistake_templates import COUNTER, counter, declare_source
+from tests.one_search import check
 
 ACTION = "@action\ndef errs(self, s: State, a: Client, b: Client) -> State | None:\n    "
 

@@ -6,7 +6,6 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker import check
 from checker.lang import (
     Bag,
     Between,
@@ -24,6 +23,7 @@ from checker.lang import (
     sometimes,
 )
 from checker.lang.errors import SpecError
+from tests.one_search import check
 
 Digit = Annotated[int, Between(0, 9)]
 

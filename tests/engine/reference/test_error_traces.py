@@ -4,7 +4,6 @@ from typing import Annotated, Any, NoReturn
 
 import pytest
 
-from checker.api import check
 from checker.checking import native_search
 from checker.checking.one_check import run_check
 from checker.engine.search.options import CheckOptions
@@ -12,6 +11,7 @@ from checker.engine.search.system import OutOfBudget
 from checker.lang import Between, Model, action, always, evolve, frozen, initial
 from checker.lang.errors import SpecError
 from checker.report.text import render_brief
+from tests.one_search import check
 
 
 @frozen

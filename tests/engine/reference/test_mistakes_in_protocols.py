@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker import check, simulate
+from checker import simulate
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.lang import (
@@ -32,6 +32,7 @@ from checker.lang import (
 )
 from checker.lang.errors import SpecError
 from specs.transactions.two_phase_commit import TwoPhaseCommit
+from tests.one_search import check
 
 
 class Node(Sort, label="n"):

@@ -4,13 +4,13 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.deadlocks import is_deadlock
 from checker.result.result import Evidence
 from tests.engine.search.raw_search import run_search
 from tests.engine.search.waiting import Unanswered, UnansweredAndUnmarked, UnansweredBehindABoundary
+from tests.one_search import check
 
 
 @pytest.mark.parametrize("order", ["bfs", "dfs"])

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from checker.api import check
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.frontend import adapter, memo
@@ -18,6 +17,7 @@ from checker.lang import Model, action, always, evolve, frozen
 from checker.lang.errors import SpecError
 from checker.library.discovery import find
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 
 @pytest.fixture(params=["compiler asked at once", "compiler never asked"])

@@ -4,11 +4,12 @@ from typing import Annotated
 
 import pytest
 
-from checker import check, simulate
+from checker import simulate
 from checker.engine.search.system import NO_MEMORY
 from checker.lang import Between, Model, action, always, frozen, initial
 from checker.lang.errors import SpecError
 from checker.report.text import render_brief
+from tests.one_search import check
 
 
 @frozen

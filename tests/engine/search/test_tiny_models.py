@@ -2,7 +2,6 @@
 
 from typing import Any
 
-from checker import check
 from checker.api import checks_of
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
@@ -11,6 +10,7 @@ from checker.engine.search.search import ExhaustiveSearch, Order
 from checker.lang.model import Model
 from checker.result.result import ActionResult, Counts, Evidence
 from tests.engine.search.models import At, Clock, Graph, Hand, LinearEquation, Numbers
+from tests.one_search import check
 
 DIAMOND = Graph(edges=((0, 1), (0, 2), (1, 3), (2, 3), (3, 4), (4, 0)))
 

@@ -3,7 +3,9 @@
 from dataclasses import dataclass
 
 import pytest
-from quorate import BaseNode, Goal, NodeId, RequestId, System, check, frozen, on_message, on_request, on_timer
+from quorate import BaseNode, Goal, NodeId, RequestId, System, frozen, on_message, on_request, on_timer
+
+from tests.one_search import check
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,6 @@ import pytest
 from click.testing import CliRunner
 from quorate import Between, Cluster, Goal, NodeId, Size, evolve, frozen
 
-from checker.api import check
 from checker.checking.plan.larger_instances import bounds_among
 from checker.checking.plan.simulation import Simulation
 from checker.cli.app import group
@@ -33,6 +32,7 @@ from specs.counters.cas_counter import CasCounter
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
 from specs.reference.timestamp_store import ReferenceTimestampStore
 from tests.engine.simulation import epochs, unusual_clusters
+from tests.one_search import check
 
 FILE = epochs.__file__
 

@@ -5,11 +5,11 @@ from textwrap import indent
 
 import pytest
 
-from checker import check
 from checker.engine.declare import declare
 from checker.engine.symmetry.named_members import find_named_sorts, order_dependent_choices
 from checker.frontend.declared import Declaration
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 from quorate import Map

@@ -14,7 +14,7 @@ from tests.conftest import Golden
 from tests.engine.symmetry.models import Flaw, Peer, Waiting, Web
 from tests.engine.symmetry.test_search import assert_traces_show
 
-check = partial(checker.check, engine="python")
+check = partial(checker.check, engine="python", larger_bounds=False)
 
 
 @frozen

@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from checker.api import check
 from checker.lang.model import Model
 from checker.result.result import Evidence, PropertyResult, Result
 from tests.engine.temporal.oracle import Graph, Lasso, Position
+from tests.one_search import check
 
 ENGINES = ("python", "native")
 """Every test of verdicts runs on each of these."""

@@ -5,13 +5,14 @@ import logging
 
 import pytest
 
-from checker.api import check, prove, simulate
+from checker.api import prove, simulate
 from checker.engine.coroutine_replay.coverage import replay_by_coverage
 from checker.engine.coroutine_replay.replay import replay_trace
 from checker.frontend.lowering import assembly
 from checker.frontend.lowering.lowered import Resumption
 from checker.lang.errors import SpecError
 from tests.frontend.processes.comparisons import check_lowered, compare_everywhere, load, state_graph
+from tests.one_search import check
 
 ACCOUNT = """
 class Bank(Service):

@@ -2,13 +2,13 @@
 
 import pytest
 
-from checker.api import check
 from checker.engine.coroutine_replay import coverage
 from checker.engine.declare import declare
 from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.result.diagnostics import WarningCode
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 class Rival(Sort): ...

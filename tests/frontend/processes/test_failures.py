@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 class State(Shared):

@@ -5,9 +5,10 @@ from textwrap import indent
 
 import pytest
 
-from checker.api import check, prove, simulate
+from checker.api import prove, simulate
 from checker.lang.errors import SpecError
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SURROUNDINGS = """
 PEERS = {1, 2}

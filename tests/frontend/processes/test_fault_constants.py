@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import CallError, SpecError
 from checker.result.result import Result
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 SPEC = """
 from typing import ClassVar

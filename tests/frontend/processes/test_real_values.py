@@ -2,10 +2,10 @@
 
 import pytest
 
-from checker.api import check
 from checker.lang.errors import SpecError
 from checker.result.diagnostics import WarningCode
 from tests.frontend.processes.comparisons import check_lowered, load
+from tests.one_search import check
 
 SPEC = """
 from typing import NamedTuple

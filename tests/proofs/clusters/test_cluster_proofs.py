@@ -3,10 +3,11 @@
 from textwrap import dedent, indent
 
 import pytest
-from quorate import Evidence, NoteCode, SpecError, check, prove
+from quorate import Evidence, NoteCode, SpecError, prove
 
 from checker.frontend.network_lemmas import proof_fields_in
 from tests.engine.network.oracle import assert_replays, load
+from tests.one_search import check
 from tests.proofs.clusters import protocols
 
 PINGS = '''

@@ -5,11 +5,12 @@ from typing import Any
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import prove
 from checker.lang import Model, Size, action, always, frozen, initial, lemma
 from checker.lang.errors import SpecError
 from checker.result.diagnostics import WarningCode
 from checker.result.result import Evidence, Result
+from tests.one_search import check
 from tests.proofs.first_order.size_dependent_models import FALSE_WITH, Node, Up
 
 

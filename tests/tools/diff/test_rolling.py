@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.engine.declare import declare
 from checker.engine.native.compiled_model import compiled
 from checker.frontend.equivalence.same_code import SameCode
@@ -19,6 +18,7 @@ from checker.tools.diff.rolling import UNDERSTOOD, Rolling
 from checker.tools.diff.searching import ComparisonRequest, Searching
 from checker.tools.diff.upgrades import build_rolling_upgrade, reaches_initial_state
 from checker.tools.diff.versions import two_versions
+from tests.one_search import check
 
 BALLOTS = load_file(Path(__file__).parent / "ballots.py")
 OLD, NEW, RELUCTANT = BALLOTS.Ballots, BALLOTS.NextTerm, BALLOTS.Reluctant

@@ -6,12 +6,12 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
 from checker.engine.declare import declare
 from checker.frontend.equivalence.same_code import SameCode
 from checker.lang.errors import CallError
 from checker.tools.diff.changed import changed_methods
 from checker.tools.diff.versions import is_revision, two_versions, version_and_origin
+from tests.one_search import check
 from tests.tools.diff.text_versions import has_same_steps
 
 LEDGER = '''

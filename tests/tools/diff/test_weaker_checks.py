@@ -10,7 +10,6 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from checker.api import check
 from checker.checking.plan.small_searches import search_uncompiled
 from checker.engine.declare import declare
 from checker.engine.search.options import CheckOptions
@@ -21,6 +20,7 @@ from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.searching import Searching
 from checker.tools.diff.version_modules import list_functions
 from checker.tools.diff.versions import two_versions
+from tests.one_search import check
 from tests.tools.diff.text_versions import IMPORTS, apply_edits, compare, outcomes
 
 WALLET = """

@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from checker.api import check
 from checker.engine.declare import declare
 from checker.lang.errors import CallError
 from checker.report import as_itf, as_json
 from checker.tools.replay.replay import read_trace, replay
 from tests.checking.test_out_of_bounds import Counter, Overflowing
+from tests.one_search import check
 
 
 def test_every_counterexample_replays() -> None:

@@ -8,6 +8,7 @@ This module is independent of how reachable states are found.
 """
 
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import Any
 
 from attrs import evolve
@@ -17,6 +18,7 @@ from checker.engine.reference.witnesses import ALWAYS_TWICE, SAMPLE_MASK
 from checker.engine.search.system import Arguments, Predicate, State
 from checker.engine.temporal.refinement import errors
 from checker.frontend.declared import Declaration, Refinement
+from checker.lang.errors import SpecError
 from checker.lang.freezing import Misfit, freeze
 from checker.lang.plain import python_class
 
@@ -54,6 +56,19 @@ class Mapping:
         """True if a concrete step maps to an abstract step or a stuttering step."""
         source, target = self.image(before), self.image(after)
         return source == target or target in self.successors(source)
+
+    def has_image(self, state: State) -> bool:
+        """False if a state that is out of bounds maps to no abstract state, so that `allows` cannot check it."""
+        with suppress(SpecError):
+            return self.image(state) is not None
+        return False
+
+    def allows_beyond_bounds(self, before: State, after: State, abstract: ReferenceSystem) -> bool:
+        """True if such a step maps to a step of `abstract`, which leaves the bounds too."""
+        with suppress(Exception):
+            target = self._function(self.declaration.model, after)
+            return any(target == each for _, _, each in abstract.successors(self.image(before)))
+        return False
 
     def begins(self, state: State) -> bool:
         """True if a state maps to an abstract initial state."""

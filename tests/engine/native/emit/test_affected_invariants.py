@@ -2,13 +2,13 @@
 
 from typing import Annotated
 
-from checker import check
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.engine.declare import declare
 from checker.engine.native.emit.affected_invariants import compute_read_set
 from checker.lang import Between, Map, Model, Size, Sort, action, always, evolve, frozen, initial
 from tests.engine.native.test_engine import summarise
+from tests.one_search import check
 
 Bit = Annotated[int, Between(0, 1)]
 

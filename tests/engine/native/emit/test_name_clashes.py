@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from checker.api import check
 from tests.frontend.processes.comparisons import load
+from tests.one_search import check
 
 NAMES = (
     "item item_2 member chosen default int64_t errno linux unix stdin stdout length tag at_ words worker result "

@@ -4,7 +4,6 @@ from typing import Annotated
 
 import pytest
 
-from checker import check
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.choice_order import reorder_choices
 from checker.compiler.ir.passes.pipeline import optimise
@@ -13,6 +12,7 @@ from checker.engine.native.layout.layouts import Layouts
 from checker.lang import Between, MaxLen, Model, action, always, evolve, frozen, initial
 from checker.lang.types import MapType, SeqType
 from specs.consensus.raft import Raft
+from tests.one_search import check
 
 
 @pytest.mark.parametrize(("fifo", "has_room"), [(False, False), (True, True)])

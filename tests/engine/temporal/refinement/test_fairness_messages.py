@@ -4,7 +4,6 @@ from typing import Any
 
 import pytest
 
-from checker.api import check
 from checker.lang import (
     Model,
     Size,
@@ -17,6 +16,7 @@ from checker.lang import (
 )
 from tests.engine.temporal.refinement.test_fairness import Lamp, Switch, SwitchWeak
 from tests.engine.temporal.refinement.test_fairness_preservation import HalfFairBattery
+from tests.one_search import check
 
 ENGINES = ["python", "native"]
 each_engine = pytest.mark.parametrize("engine", ENGINES)

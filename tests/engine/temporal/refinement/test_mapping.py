@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 
-from checker import check
 from checker.engine.declare import declare
 from checker.engine.temporal.refinement.abstract import abstract_of
 from checker.engine.temporal.refinement.mapping import Mapping
@@ -13,6 +12,7 @@ from checker.lang import Model, refines
 from checker.lang.errors import SpecError
 from specs.transactions.two_phase_commit import RM, Phase, TwoPhaseCommit
 from tests.engine.temporal.refinement.models import Booked, Hall, Party, Table, TableOverflows
+from tests.one_search import check
 
 NUMBERS = count()
 

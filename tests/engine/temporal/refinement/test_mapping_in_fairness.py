@@ -4,10 +4,10 @@ from typing import Annotated
 
 import pytest
 
-from checker.api import check
 from checker.engine.search.options import Engine
 from checker.lang import Between, Model, action, frozen, initial, refines
 from checker.lang.errors import SpecError
+from tests.one_search import check
 
 ENGINES: list[Engine] = ["python", "native"]
 
