@@ -6,6 +6,8 @@ Only the commands and the public functions apply this, after any cache, so no st
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import starmap
+from operator import eq
 from pathlib import Path
 from typing import Any
 
@@ -25,7 +27,7 @@ def apply_acceptance(result: Result, cls: type[Any]) -> Result:
     """Move the accepted warnings to `Result.accepted`. If a gap remains, the verdict of a pass becomes unknown."""
     if result.violated or not result.warnings:
         return result
-    codes = list_project_codes(cls, result.spec)
+    codes = list_project_codes(cls, result.spec, dict(result.constants))
     accepted = tuple(each for each in result.warnings if is_accepted(each, codes))
     result = evolve(
         result,
@@ -56,14 +58,18 @@ def _list_enclosing_lines(at: Location) -> Iterator[str]:
             yield text
 
 
-def list_project_codes(cls: type[Any], spec: str) -> frozenset[str]:
-    """Return the codes that the nearest pyproject.toml accepts for all specs, or for this one. Raises CallError."""
+def list_project_codes(cls: type[Any], spec: str, constants: dict[str, Any]) -> frozenset[str]:
+    """Return the codes that the nearest pyproject.toml accepts for all specs, or for this instance. Raises CallError."""
     file, at, tables = candidate_files()[-1], source.at_class(cls), []
 
     def is_own(entry: Any) -> bool:
         path, _, name = entry["spec"].partition(":")
         is_same_file = at is not None and (file.parent / path).resolve() == Path(at.file).resolve()
-        return entry["spec"] == spec or (is_same_file and name in ("", cls.__name__))
+        numbers = (
+            (constants.get(key), x) for key, x in entry.get("constants", {}).items() if isinstance(x, int)
+        )
+        is_same_spec = entry["spec"] == spec or (is_same_file and name in ("", cls.__name__))
+        return is_same_spec and all(starmap(eq, numbers))
 
     with suppress(OSError, ValueError, KeyError, TypeError, AttributeError):  # then it accepts nothing more
         tables.append({**read_toml(file)["tool"]["quorate"]})

@@ -223,7 +223,9 @@ def _check(
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
         warnings += tuple(warn_of_service_limits(declaration, is_complete=explored.exploration.complete))
         if refined.mappings and explored.exploration.bounds and options.cut_loops:
-            warnings += tuple(warn_of_unmatched_steps(refined.mappings, meter.poll))
+            warnings += tuple(
+                warn_of_unmatched_steps(refined.mappings, explored.exploration.bounds, meter.poll)
+            )
         # Generated code leaves to CPython every step in which an order may matter.
         if explored.engine != "native" or explored.exploration.left_to_python:
             untried = tuple(warn_of_untried_orders(declaration, *(x.abstract for x in refined.mappings)))

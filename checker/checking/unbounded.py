@@ -62,17 +62,23 @@ class Unbounded:
 
 
 def check_with_unbounded_network(
-    subject: Subject, options: CheckOptions, check_bounded: Callable[[Subject, CheckOptions], Result]
+    subject: Subject,
+    options: CheckOptions,
+    check_bounded: Callable[[Subject, CheckOptions], Result],
+    *,
+    is_needed: bool = False,
 ) -> Result:
     """Check every selected property, each on an unbounded network if it can be. Raises SpecError and CallError.
 
-    If any is left, `check_bounded` follows: the ordinary search with its recheck.
+    If any is left, or if it `is_needed` anyway, `check_bounded` follows: the ordinary search with its recheck.
     """
     build_engine_ahead()
     given, subject = subject, _with_a_crash(subject) if options.any_crashes else subject
     meter = options.start_meter()
     if subject is not given and _reads_crashes(declare(given)):  # with crashes=1, it may be another protocol
-        own = check_with_unbounded_network(given, evolve(options, any_crashes=False), check_bounded)
+        own = check_with_unbounded_network(
+            given, evolve(options, any_crashes=False), check_bounded, is_needed=is_needed
+        )
         if own.stopped or own.refuted:
             return own
         options = options.with_budget(timeout_s=meter.seconds_left())
@@ -83,7 +89,11 @@ def check_with_unbounded_network(
         return _add_warning(check_bounded(subject, options.with_budget(timeout_s=meter.seconds_left())), text)
     first = unbounded.result
     assert first.cluster is not None
-    if not first.cluster.bounded or first.stopped or (first.refuted and not options.keep_going):
+    if (
+        not (first.cluster.bounded or (is_needed and not first.refuted))
+        or first.stopped
+        or (first.refuted and not options.keep_going)
+    ):
         return first
     has_defaults = options.properties is None and options.budget.max_states is None
     is_optional = has_defaults and bool(first.properties)

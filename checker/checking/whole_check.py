@@ -34,7 +34,7 @@ def check_with_recheck(
     if larger_bounds is None:
         if not _needs_recheck(model):
             result = check_with_recheck(model, options)
-            if not list_untaken(result):
+            if not (isinstance(model, Model) and list_untaken(result, type(model))):
                 return result
         larger_bounds = True
     if isinstance(model, Model):
@@ -42,7 +42,7 @@ def check_with_recheck(
         if "max_in_flight" in list_free(model, larger_bounds or True):  # the user has not chosen it
             roomier = make_room_to_start(model)
             if roomier is not model:
-                model, larger_bounds = roomier, list_free(model, larger_bounds)
+                model, larger_bounds = roomier, larger_bounds is not False and list_free(model, larger_bounds)
     goals, options = _select_goals(model, options)
     if goals and options.properties is not None:
         larger_bounds = larger_bounds or True  # only the recheck can check a goal that was asked for
@@ -50,10 +50,11 @@ def check_with_recheck(
     if options.unbounded_network:
         from checker.checking.unbounded import check_with_unbounded_network
 
-        result = check_with_unbounded_network(model, options, check_bounded)
+        is_needed = larger_bounds is not False and _needs_recheck(model)
+        result = check_with_unbounded_network(model, options, check_bounded, is_needed=is_needed)
     else:
         result = check_bounded(model, options, before_recheck=before_recheck)
-    is_chosen = not larger_bounds or bool(options.disk or options.ray)
+    is_chosen = larger_bounds is False or bool(options.disk or options.ray)
     return flag_unexpected_pass(_warn_of_skipped_goals(result, goals, is_chosen=is_chosen), model)
 
 
@@ -99,7 +100,7 @@ def _check_bounded(
     goals: Mapping[str, Goal],
     before_recheck: Callable[[Result], None] | None = None,
 ) -> Result:
-    if not larger_bounds or not isinstance(model, Model) or options.disk or options.ray:
+    if larger_bounds is False or not isinstance(model, Model) or options.disk or options.ray:
         return run_check(model, options)
     if isinstance(model, Cluster) and options.engine != "python" and sys.platform != "emscripten":
         from checker.engine.tables.engine import build_engine_ahead

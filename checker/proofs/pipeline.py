@@ -1,24 +1,31 @@
 """Takes a model through a proof: prepares it, chooses the prover, and adds the caveats to the result."""
 
-from collections.abc import Sequence
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
 from attrs import evolve, frozen
 
 from checker.checking.caveats import flag_unexpected_pass, lint_warnings, proof_warnings
 from checker.checking.lowered_only import require_lowered
+from checker.checking.plan.recheck import Check
+from checker.checking.plan.simulation import can_simulate
+from checker.checking.plan.unrun_code import warn_of_unrun_lines
 from checker.checking.python_search import search_by_python
 from checker.checking.refinement_bounds import warn_of_unmatched_steps
 from checker.checking.selection import only_safety, select
 from checker.checking.task import Task
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
+from checker.engine.search.system import OutOfBudget
 from checker.engine.symmetry.named_members import order_dependent_choices
 from checker.engine.temporal.refinement.step_property import prepare_refinements
 from checker.frontend.declared import Declaration
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.model import Model
+from checker.lang.node_handlers import parts_of
 from checker.proofs.any_size import proof_for_any_size
 from checker.proofs.api import ProofRequest, proof_of
 from checker.proofs.assumptions import withdraw_if_sampled
@@ -70,16 +77,23 @@ def run_proof(
     else:
         result = proof_of(request, session)
     result = _add_caveats(result, notes, (*lints, *proof_warnings(declaration, result), *warnings))
-    if request.refined and result.limits and result.has_passed:
-        poll = request.search.with_budget(timeout_s=session.seconds_left()).start_meter().poll
-        result = _add_caveats(
-            result, (), (*warn_of_unmatched_steps(request.refined.mappings.values(), poll),)
-        )
+    if result.limits and result.has_passed:
+        with suppress(OutOfBudget):
+            result = _add_caveats(result, (), [*_warn_of_steps_beyond(model, request, session)])
     result = search_beyond_proof(request, session, result)
     result = withdraw_if_sampled(declaration, result, any_size=any_size)
     if options.recheck:
         result = _add_caveats(result, (), tuple(warn_of_gaps_in_recheck(result)))
     return flag_unexpected_pass(result, declaration)
+
+
+def _warn_of_steps_beyond(model: Model[Any], request: ProofRequest, session: Session) -> Iterator[Diagnostic]:
+    """Yield the gaps that the bounds of a proof leave."""
+    options = request.search.with_budget(timeout_s=session.seconds_left())
+    if request.refined:
+        yield from warn_of_unmatched_steps(request.refined.mappings.values(), (), options.start_meter().poll)
+    if parts_of(type(model)) and can_simulate(model):
+        yield from warn_of_unrun_lines(Check(model, options, {}, time.monotonic()), free=True, unrun=None)
 
 
 def _build_request(

@@ -32,8 +32,8 @@ def label_notes(
     def matters(note: Diagnostic) -> bool:
         return note.code not in hidden or (note.code is NoteCode.PYTHON_FALLBACK and note.at is not None)
 
-    coded = dict.fromkeys(with_code(NoteCode.OTHER, note) for note in notes)
-    shown = [note for note in coded if verbose or matters(note)]
+    coded = {(x, x.is_gap and x.at): x for x in (with_code(NoteCode.OTHER, note) for note in notes)}
+    shown = [note for note in coded.values() if verbose or matters(note)]
     gaps = [note for note in shown if note.is_gap and may_pass and not has_failed]
     pairs = [("note" if isinstance(x.code, NoteCode) else "warning", x) for x in shown if x not in gaps]
     return [
@@ -50,7 +50,8 @@ def _with_place(warning: Diagnostic) -> Diagnostic:
 
 
 def _advise(gaps: Sequence[Diagnostic]) -> list[tuple[str, str]]:
-    return [("To accept a gap", f"add `# quorate: accept[{gap.code.value}]` to its line") for gap in gaps[:1]]
+    comments = " or ".join(dict.fromkeys(f"`# quorate: accept[{gap.code.value}]`" for gap in gaps))
+    return [("To accept a gap", f"add {comments} to its line")] if gaps else []
 
 
 def list_accepted(warnings: Sequence[Diagnostic]) -> list[tuple[str, str]]:

@@ -127,7 +127,7 @@ def test_an_exception_in_an_order_that_a_dict_cannot_have_is_no_error(tmp_path):
 )
 def test_too_many_orders_give_a_warning_unless_the_items_are_sorted(expression, expected, is_open, tmp_path):
     result = run(build(tmp_path, f"format({expression}, '')", "s.members", str(expected), list("abcdefghi")))
-    assert result.holds
+    assert result.has_passed
     assert warns(result) == is_open
 
 

@@ -196,7 +196,7 @@ def test_the_fields_of_a_node_share_nothing_in_its_next_step(tmp_path):
 def test_harmless_sharing_passes_with_a_warning_only_if_unconfirmed(second, budget, monkeypatch, tmp_path):
     monkeypatch.setattr("checker.engine.coroutine_replay.sharing.MAX_TRANSITIONS", budget)
     result = in_python(build_model(tmp_path, "s.saved = s.log", second))
-    assert result.holds
+    assert result.has_passed
     assert any(warning.code is WarningCode.MODEL_LIMIT for warning in result.warnings) == (budget == 2)
 
 

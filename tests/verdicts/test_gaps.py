@@ -62,6 +62,8 @@ RECOVERY = [
     ),
 ]
 NODES = "    nodes: int = 1\n"
+COMPACT = "\n    def compact(self) -> bool:\n        self.pending = 0\n        return True\n"
+THRESHOLD = "            if self.pending > 100:\n                self.pending = 0\n"
 
 UNRUN = {
     "a threshold": ([], [("code-not-run", 28)]),
@@ -81,6 +83,38 @@ UNRUN = {
             )
         ],
         [("code-not-run", 32)],
+    ),
+    "a field with the name of a constant": ([("pending", "requests")], [("code-not-run", 28)]),
+    "a call whose result is assigned": (
+        [(BODY, f"            _ = self.compact()\n{COMPACT}")],
+        [("code-not-run", 28)],
+    ),
+    "a call in a test": (
+        [(f"{GUARD}\n{BODY}", f"if self.pending > 100 and self.compact():\n            return\n{COMPACT}")],
+        [("code-not-run", 27)],
+    ),
+    "an accepted fault before a threshold": (
+        [
+            *RECOVERY,
+            ("compacted += 1\n", f"compacted += 1  # quorate: accept[fault-not-injected]\n{THRESHOLD}"),
+        ],
+        [("code-not-run", 27)],
+    ),
+    "a timer that only a flag sets": (
+        [
+            ("on_request,", "on_request, on_timer,"),
+            (GUARD, "if COMPACT_AFTER < 0:"),
+            (
+                BODY,
+                '            self.set_timer("compact")\n\n    @on_timer'
+                + COMPACT.replace("bool", "None")[:-20],
+            ),
+        ],
+        [],
+    ),
+    "a node that is alone": (
+        [(GUARD, "if self.is_majority({self.me}):"), (NODES, "    nodes: int = 3\n")],
+        [],
     ),
     "a fault that the model does not mention": (RECOVERY, [("fault-not-injected", 25)]),
     "a fault that the model rules out": ([*RECOVERY, (NODES, f"{NODES}    crashes: int = 0\n")], []),
@@ -104,7 +138,24 @@ UNRUN = {
 def test_a_line_that_never_ran_is_a_gap_unless_the_constants_rule_it_out(name, write):
     edits, gaps = UNRUN[name]
     data = report("check", write("batch_threshold", *edits), "--engine", "python")
-    assert (list_gaps(data), data["accepted"], data["exit_code"]) == (gaps, [], 3 if gaps else 0)
+    assert (list_gaps(data), data["exit_code"]) == (gaps, 3 if gaps else 0)
+    assert bool(data["accepted"]) == ("accepted" in name)
+
+
+@pytest.mark.parametrize("command", [["check", "--unbounded-network"], ["prove"]])
+def test_other_ways_to_check_find_the_line_too(command, write):
+    data = report(*command, write("batch_threshold"), "--no-deadlock")
+    assert (list_gaps(data), data["exit_code"]) == ([("code-not-run", 28)], 3)
+
+
+def test_handlers_are_simulated_although_there_is_no_invariant(write):
+    edits = [
+        ("@always", "@sometimes"),
+        ("AFTER = 100", "AFTER = 8"),
+        ("+= COMPACT_AFTER", "//= self.compacted"),
+    ]
+    outcome = run("check", write("batch_threshold", *edits), "--no-deadlock")
+    assert (outcome.exit_code, "ZeroDivisionError" in outcome.output) == (2, True)
 
 
 def test_a_small_threshold_shows_the_bug(write):
@@ -142,9 +193,28 @@ def test_an_action_that_no_search_takes_within_its_bounds_is_a_gap(guard, exit_c
         "refinement_missing_guard", *UNREFINED, constant, (TOGGLE, f"        if {guard}:\n    {TOGGLE}")
     )
     assert check(find(f"{spec}:M")(), deadlock=False).exit_code == exit_code
+    fixed = run("check", f"{spec}:M", "--no-deadlock", "-c", "cap=2", "-c", "toggles=False")
+    assert fixed.exit_code == (0 if guard == "self.toggles" else 3)
 
 
 # -- claims --
+
+
+def test_a_gap_of_a_declared_instance_is_a_gap_of_the_check(write):
+    edits = [
+        ("process, sometimes", "process, sometimes, tolerates"),
+        (
+            "@frozen\nclass Job(Model[State]):",
+            "@tolerates(waits=False)\n@frozen\nclass Job(Model[State]):\n    waits: bool = True\n",
+        ),
+        (
+            "await job(s.store)",
+            "await job(s.store)\n        if self.waits:\n            await audit(s.store)",
+        ),
+    ]
+    assert [code for code, _ in list_gaps(report("check", write("forgotten_task", *edits)))] == [
+        "end-not-checked"
+    ]
 
 
 def test_a_declared_instance_that_the_check_did_not_get_to_is_a_gap(write):
@@ -177,9 +247,20 @@ def test_a_selected_goal_has_the_verdict_that_it_has_in_the_whole_check():
 # -- refinements and tasks --
 
 LITERAL = ('Between(0, "cap")', "Between(0, 2)")
+WIPE = "        s.n += 1\n\n    @action\n    def wipe(self, s: State) -> None:\n"
 REFINEMENTS = {
     "no guard": ([], 3),
     "no guard, and no constant in the types": ([LITERAL], 3),
+    "a distant bound": ([("cap: int = 2", "cap: int = 600")], 3),
+    "another action is accepted": (
+        [
+            (
+                "s: State) -> None:\n        if True:",
+                f"s: State) -> None:  # quorate: accept[model-limit]\n{WIPE}        if True:",
+            )
+        ],
+        3,
+    ),
     "the same guard": ([("if True:", "if s.n < self.cap:")], 0),
     "no guard in either": ([("if s.n < self.cap:", "if True:")], 0),
     "a guard that keeps the search finite": (
@@ -243,9 +324,16 @@ def test_a_proof_has_that_gap_too(tmp_path):
 
 FORGET = "asyncio.create_task(audit(store))"
 CLEANUP = '    await asyncio.sleep(0.01)\n    await store.set("audit", 1)'
+READER = """    @process
+    async def reader(self, s: State) -> None:
+        while await s.store.get("audit") is None:
+            await asyncio.sleep(1)
+"""
 TASKS = {
     "forgotten": ([], 3),
     "awaited": ([(FORGET, f"await {FORGET}")], 0),
+    "without code of the user": ([(FORGET, 'asyncio.create_task(store.set("audit", 1))')], 3),
+    "polled for": ([("    @at_end", f"{READER}\n    @at_end")], 3),
     "not needed": ([('"audit" in s.store.data', '"paid" in s.store.data')], 0),
     "cancelled, with a cleanup": (
         [

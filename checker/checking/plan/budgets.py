@@ -28,8 +28,8 @@ BRIEF_STEPS = 3_000
 FEWER_NODES_STEPS = 500, 4_000
 """The least and the most that each smaller size gets to show a violation that has been found with more nodes."""
 
-NOVEL_STATES, VARIANT_STEPS = 500, 50_000
-"""If some code has not run, this many states are expanded to reach it, and each variant of a model gets these steps."""
+NOVEL_STATES, NOVEL_STEPS, VARIANT_STEPS = 500, 1_500, 50_000
+"""If some code has not run, a search for it gets these states and steps, and the runs of each variant get these steps."""
 
 FAULT_STEPS = 4_000
 """The steps for a fault that the model does not mention. They decide only the advice."""

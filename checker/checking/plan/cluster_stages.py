@@ -26,6 +26,7 @@ from checker.engine.search.system import OutOfBudget
 from checker.frontend.handler_code import list_statements, trace
 from checker.frontend.reader import declare_written
 from checker.lang.errors import CallError, QuorateError, SpecError
+from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.larger import Larger, WithLarger
 from checker.result.result import PropertyResult, Result
@@ -149,11 +150,9 @@ class ClusterStages:
     def _plan_simulation(self, states: int) -> tuple[object, ...]:
         names = self._list_simulated()
         steps = min(budgets.STEPS, max(budgets.MIN_STEPS, budgets.STEPS_PER_STATE * states))
-        return (
-            (names, self.free, steps)
-            if self.recheck.goals or (names and can_simulate(self.recheck.model))
-            else ()
-        )
+        model, is_whole = self.recheck.model, self.recheck.options.properties is None
+        has_checks = names or (is_whole and parts_of(type(model)))  # a handler may raise
+        return (names, self.free, steps) if self.recheck.goals or (has_checks and can_simulate(model)) else ()
 
     def has_simulated(self, larger: Larger) -> bool:
         """True if there have been runs with the nodes and the faults of an instance."""

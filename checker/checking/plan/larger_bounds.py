@@ -143,7 +143,8 @@ class _Plan:
         """Return the first result with a violation, or else the original result with the attempts added."""
         recheck, searches = self.recheck, self.searches
         has_instances = bool(searches.bounds or searches.declared)
-        if not (recheck.first.stopped or recheck.goals or (has_instances and recheck.properties)):
+        has_runs = recheck.goals or (parts_of(type(recheck.model)) and recheck.options.properties is None)
+        if not (recheck.first.stopped or has_runs or (has_instances and recheck.properties)):
             return self._add_unrun(recheck.first)
         try:
             return self._run_stages()
@@ -228,7 +229,8 @@ class _Plan:
     def _add_unrun(self, result: Result) -> Result:
         """Add a gap for the code that has not run. If time is up, that is unknown unless the stages have run all."""
         recheck, cluster = self.recheck, self.cluster
-        if not result.has_passed or (not recheck.properties and not recheck.goals):
+        has_claims = recheck.properties or recheck.goals or (cluster.simulated is not None)
+        if not (result.has_passed and has_claims):
             return result
         unrun = cluster.simulated.unrun - cluster.searched if cluster.simulated else None
         text = "the check stopped before all code had run. Give it more time."

@@ -32,6 +32,7 @@ from checker.checking.plan.recheck import (
     Check,
     Recheck,
     explain_error,
+    format_constants,
     list_reached,
     list_taken,
 )
@@ -39,6 +40,7 @@ from checker.checking.plan.small_searches import search_uncompiled
 from checker.engine.declare import declare
 from checker.frontend.reader import has_processes
 from checker.lang.errors import CallError, SpecError
+from checker.result.diagnostics import Diagnostic
 from checker.result.larger import AttemptStatus, Larger, WithLarger
 from checker.result.result import PropertyResult, Result
 
@@ -205,6 +207,12 @@ class LargerSearches:
         self.states.left -= max(states, COMPILATION_STATES) if states > TRIAL_STATES else states
         if not result.stopped:
             self.sizes[larger] = max(1, states)
+            known = {(gap.code, gap.at) for gap in (*self.recheck.first.gaps, *self.recheck.warnings)}
+            self.recheck.warnings += [
+                Diagnostic(gap.code, f"with {format_constants(larger)}, {gap}", gap.at, gap.name)
+                for gap in (result.gaps if larger in self.declared else ())
+                if (gap.code, gap.at) not in known
+            ]
         outcome: AttemptStatus = "not finished" if result.stopped else "holds"
         attempt = WithLarger(larger, outcome, states, result.stopped or "", list_reached(result))
         only = tuple(names) if len(names) < len(self.recheck.properties) else ()

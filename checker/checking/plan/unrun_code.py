@@ -1,14 +1,16 @@
 """Reports the code that no stage has run as a gap: lines of node classes, and the actions of other models.
 
 Code that the model's constants rule out is no gap. A guard shows that, or else the code runs in a variant of the
-model, in which a switch is turned or the constants that the user gave have their defaults. A fault that the model
+model, in which a switch is turned, a node is alone, or the constants that the user gave have their defaults. A fault that the model
 does not mention rules nothing out, since code that handles it was meant to be checked.
 """
 
+import ast
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from enum import Enum
-from itertools import filterfalse
+from functools import partial
+from itertools import islice
 from typing import Any
 
 from attrs import NOTHING
@@ -16,7 +18,13 @@ from attrs import NOTHING
 from checker.checking.accepted import is_accepted
 from checker.checking.novel_steps import list_novel_steps
 from checker.checking.plan import budgets
-from checker.checking.plan.larger_instances import declared_models, list_free, raise_bounds
+from checker.checking.plan.larger_instances import (
+    declared_models,
+    list_free,
+    list_search_bounds,
+    list_sizes,
+    raise_bounds,
+)
 from checker.checking.plan.recheck import Check, format_constants
 from checker.checking.plan.simulation import Simulation
 from checker.engine.declare import declare
@@ -38,68 +46,79 @@ from checker.result.result import ActionResult, Result
 
 Free = bool | Collection[str]
 
-ADVICE = (
-    "No search or run got there. If it waits for a threshold, make that a `Constant`, and give it a small value in the "
-    "model."
-)
-
 
 def warn_of_unrun_lines(check: Check, free: Free, unrun: Collection[object] | None) -> Iterator[Diagnostic]:
     """Yield the gaps of node classes. `unrun` has the keys of the statements that the stages missed, if any has looked."""
     model, cls = check.model, type(check.model)
-    tracer = trace(list_statements(cls))
-    tracer.unrun.intersection_update(tracer.unrun if unrun is None else unrun)
+    missed = {x for x in list_statements(cls) if unrun is None or x.key in unrun}
     claimed = [constants_of(each) for each in (model, *declared_models(model, free))]
 
     def list_groups() -> list[list[Statement]]:
-        groups = group_unrun(cls, tracer.unrun)
+        groups = group_unrun(cls, {each.key for each in missed})
         return [[x for x in group if not all(map(x.is_ruled_out, claimed))] for group in groups]
 
     def list_open() -> set[Statement]:
         return {x for group in list_groups() for x in group if not is_accepted(_warn(x))}
 
     if list_open():
-        with suppress(QuorateError):
-            restart_if_outgrown(
-                lambda: [
-                    *list_novel_steps(_make_system(check, model), budgets.NOVEL_STATES, tracer.monitoring)
-                ]
-            )()
+        missed = _list_missed(check, model, missed, budgets.VARIANT_STEPS if unrun is None else 0)
     groups, left, faults = list_groups(), list_open(), dict[Statement, Larger]()
-    variants = [*([((), True)] if unrun is None else []), *_list_variants(model, free)] if left else []
-    for constants, is_declared in variants:
+    for constants, is_declared in _list_variants(model, free) if left else ():
         if left and not check.must_stop() and (variant := raise_bounds(model, constants)) is not None:
-            ran = left - _simulate(
-                check, variant, left, budgets.VARIANT_STEPS if is_declared else budgets.FAULT_STEPS
-            )
+            steps = budgets.VARIANT_STEPS if is_declared else budgets.FAULT_STEPS
+            is_smaller = any(name in list_sizes(model) and size == 1 for name, size in constants)
+            ran = left - _list_missed(
+                check, variant, left, 0 if is_smaller else steps
+            )  # a lone node gets far
             groups = [[x for x in group if not (is_declared and x in ran)] for group in groups]
             left, faults = left - ran, faults | dict.fromkeys(ran, constants)
     for group in groups:
-        accepted = [each for each in group if is_accepted(_warn(each))]
-        others = filterfalse(accepted.__contains__, group)
-        yield from (_warn(x, faults.get(x, ())) for x in (*accepted[:1], *[*others][:1]))
+        warnings = [_warn(each, faults.get(each, ())) for each in group]
+        firsts = {(each.code, is_accepted(each)): each for each in reversed(warnings)}
+        yield from reversed(firsts.values())
 
 
 def _warn(statement: Statement, faults: Larger = ()) -> Diagnostic:
     text = source.node_text(statement.at.file, statement.node).partition("\n")[0]
-    advice = f"It runs with {format_constants(faults)}. Declare that in the model, or write out the value that you assume."
-    code = WarningCode.FAULT_NOT_INJECTED if faults else WarningCode.CODE_NOT_RUN
-    return Diagnostic(code, f"`{text}` never ran. {advice if faults else ADVICE}", statement.at)
+    if faults:
+        advice = f"It runs with {format_constants(faults)}. Declare that in the model, or else declare the default, to say that you assume it."
+        return Diagnostic(WarningCode.FAULT_NOT_INJECTED, f"`{text}` never ran. {advice}", statement.at)
+    read = (x.attr for test, _ in statement.guards for x in source.nodes_in(test, ast.Attribute))
+    threshold = next(
+        (f"give `{x}`" for x in read if x in statement.constants), "make that a `Constant`, and give it"
+    )
+    advice = f"If it waits for a threshold, {threshold} a small value in the model. If it cannot run, mark it `# pragma: no cover`."
+    return Diagnostic(WarningCode.CODE_NOT_RUN, f"`{text}` never ran. {advice}", statement.at)
 
 
-def _simulate(check: Check, model: Model[Any], statements: set[Statement], steps: int) -> set[Statement]:
-    """Return those of the statements that some runs of a model miss."""
-    tracer = trace([*statements])
+def _list_missed(check: Check, model: Model[Any], statements: set[Statement], steps: int) -> set[Statement]:
+    """Return those of the statements that runs of so many steps miss in a model, and then a short search."""
+    tracer, effects = trace([*statements]), {each.key for each in statements if each.has_effect}
+    is_done = partial(tracer.unrun.isdisjoint, effects)
+
+    @restart_if_outgrown
+    def search() -> None:
+        found = list_novel_steps(_make_system(check, model), budgets.NOVEL_STATES)
+        any(is_done() for _ in islice(found, budgets.NOVEL_STEPS))
+
     with suppress(QuorateError):
-        simulation = Simulation(model, (), {}, check.options_for((), (), label="simulation"), free=True)
-        simulation.visit(tracer.monitoring, lambda: not tracer.unrun, steps, in_place=True)
+        if steps:
+            simulation = Simulation(model, (), {}, check.options_for((), (), label="simulation"), free=True)
+            simulation.visit(tracer.monitoring, is_done, steps, in_place=True)
+    with suppress(QuorateError), tracer.monitoring():  # declaring a model takes steps too, and memoizes them
+        if not is_done():
+            search()
     return {each for each in statements if each.key in tracer.unrun}
 
 
-def list_untaken(result: Result) -> list[ActionResult]:
+def list_untaken(result: Result, cls: type[Any]) -> list[ActionResult]:
     """Return the actions that a bound may have kept from being taken. A cluster's own are covered by its lines."""
     taken = {name for attempt in result.larger_bounds for name in attempt.taken}
-    if result.cluster is not None or not (result.bounds_reached and result.has_passed):
+    if (
+        result.cluster is not None
+        or not result.has_passed
+        or not (result.bounds_reached or list_search_bounds(cls))
+    ):
         return []
     is_reported = any(warning.code is WarningCode.ACTION_NOT_TAKEN for warning in result.warnings)
     return [x for x in result.actions if is_reported and not (x.taken or x.optional or x.name in taken)]
@@ -107,7 +126,7 @@ def list_untaken(result: Result) -> list[ActionResult]:
 
 def warn_of_untaken_actions(check: Check, free: Free, result: Result) -> Iterator[Diagnostic]:
     """Yield the gaps of a model without node classes."""
-    left = {action.name: action for action in list_untaken(result)}
+    left = {action.name: action for action in list_untaken(result, type(check.model))}
 
     @restart_if_outgrown
     def search(model: Model[Any]) -> None:
@@ -131,6 +150,8 @@ def _make_system(check: Check, model: Model[Any]) -> ReferenceSystem:
 def _list_variants(model: Model[Any], free: Free) -> Iterator[tuple[Larger, bool]]:
     """Yield changes of the constants, each with whether the user has chosen the values that it replaces."""
     cls, own, marks = type(model), constants_of(model), relaxed_constants(type(model))
+    if parts_of(cls):
+        yield from ((((name, 1),), True) for name, size in list_sizes(model).items() if size > 1)
     given, defaults = own.keys() - list_free(model, free), defaults_of(cls)
     if given:
         yield (

@@ -87,30 +87,42 @@ class HangFinder:
 
     def _check_forgotten_tasks(self, name: str) -> None:
         """Warn if an @at_end property needs a task that outlives its process, since `asyncio.run` would cancel that."""
-        holds, steps, stored = self._tabulation.at_end[name], self._tabulation.view.steps, set(self._states)
+        holds, steps = self._tabulation.at_end[name], self._tabulation.view.steps
 
-        def list_forgotten(state: Configuration) -> dict[str, Location]:
+        def list_forgotten(state: Configuration) -> dict[str, Location | None]:
             statuses = (pair for local in state[2:] for pair in local.heap.statuses.items())
             owners = ((self._tables.instances[index], status.forgotten) for index, status in statuses)
-            return {owner.process: at for owner, at in owners if at and not owner.daemon}
+            return {owner.process: lines[0] for owner, lines in owners if lines and not owner.daemon}
 
-        def moves_from(state: Configuration) -> Iterator[Move]:
+        if not any(map(list_forgotten, self._states)):
+            return
+        import networkx as nx
+
+        kept: nx.DiGraph[object] = (
+            nx.DiGraph()
+        )  # the steps, in reverse; `name` precedes the ends at which it holds
+        cancelled = []
+        for state in self._states:
+            forgotten = list_forgotten(state)
             for action, _, after in self._system.successors(state):
                 step = steps.get(self._system.action_names[action])
-                is_cancelled = step is not None and step.process.name in list_forgotten(state)
-                if after in stored and not is_cancelled and action not in self._faults:
-                    yield Move(after)
-
-        for state in filter(self._tables.have_returned, self._states):
-            if (forgotten := list_forgotten(state)) and not find_shortest_path(
-                [Move(state)], moves_from, attrgetter("state"), lambda move: holds(None, move.state)
-            ):
-                process, at = next(iter(forgotten.items()))
-                text = (
-                    f"`{name}` holds only if a task runs on after `{process}` has returned. `asyncio.run` would cancel "
-                    "that task. Await it, or start it in a `TaskGroup`."
-                )
-                self._warnings.setdefault(at, Diagnostic(WarningCode.END_NOT_CHECKED, text, at, name))
+                if step is not None and (process := step.process.name) in forgotten:
+                    cancelled.append((after, state, process, forgotten[process]))
+                elif action not in self._faults:
+                    kept.add_edge(after, state)
+        kept.add_node(name)
+        kept.add_edges_from(
+            (name, x) for x in self._states if self._tables.have_returned(x) and holds(None, x)
+        )
+        safe = nx.descendants(kept, name)
+        kept.add_edges_from((after, state) for after, state, _, _ in cancelled)
+        needy = nx.descendants(kept, name) - safe
+        for process, at in ((process, at) for _, state, process, at in cancelled if state in needy):
+            text = (
+                f"`{name}` holds only if a task runs on after `{process}` has returned. `asyncio.run` would cancel "
+                "that task. Await it, or start it in a `TaskGroup`."
+            )
+            self._warnings.setdefault(process, Diagnostic(WarningCode.END_NOT_CHECKED, text, at, name))
 
     def _has_cycle(self) -> bool:
         """True if the recorded steps of the processes form a cycle."""

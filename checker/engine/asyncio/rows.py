@@ -80,8 +80,8 @@ class Status(NamedTuple):
     is_endless: bool = False
     unretrieved: str = ""
     failure: str = ""
-    forgotten: Location | None = None
-    """A line of a task that the process has left behind without cancelling it."""
+    forgotten: tuple[Location | None, ...] = ()
+    """The line of each task that the process has left behind without cancelling it."""
 
     @property
     def has_returned(self) -> bool:
@@ -457,7 +457,7 @@ def _describe(run: Run, index: int) -> Status:
         (len(own.ready), *instructions, *own.position),
         any(_is_in_endless_loop(frame) for stack in stacks[:1] for frame in stack),
         run.describe_unretrieved(index),
-        forgotten=None if is_running else run.locate_forgotten_task(index),
+        forgotten=() if is_running else run.locate_forgotten_tasks(index),
     )
 
 

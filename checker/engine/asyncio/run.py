@@ -514,12 +514,12 @@ class Run(ProcessStep):
         tasks = () if own.has_crashed else own.tasks.values()
         return [list(list_frames(task.get_coro())) for task in tasks if not task.done()]
 
-    def locate_forgotten_task(self, index: int) -> Location | None:
-        """Return the line of an unfinished task of a process that nothing has cancelled."""
+    def locate_forgotten_tasks(self, index: int) -> tuple[Location | None, ...]:
+        """Return the user's line, if any, of each unfinished task of a process that nothing has cancelled."""
         own = self.members[index]
         tasks = (x for x in own.tasks.values() if not (own.has_crashed or x.done() or x.cancelling()))
-        stacks = filter(None, (describe_stack([*list_frames(task.get_coro())]) for task in tasks))
-        return next((at for at, _ in stacks), None)
+        stacks = (describe_stack([*list_frames(task.get_coro())]) for task in tasks)
+        return tuple(stack[0] if stack else None for stack in stacks)
 
     def find_collectable(self) -> Location | None:
         """Return the user's line inside a `try` or `with` at which a task waits, after all processes have returned."""

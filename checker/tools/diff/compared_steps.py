@@ -146,7 +146,7 @@ def with_coverage(
     parts = parts or [(part, True) for part in find_unrun(old_parts, old_models, pair.searching)]
     if parts and pair.searching.is_over():  # they may only have lacked the time to run
         parts, diff = [], attrs.evolve(diff, cut_short=True)
-    codes = list_project_codes(pair.new.cls, diff.new) if parts else frozenset()
+    codes = list_project_codes(pair.new.cls, diff.new, constants_of(pair.new_model)) if parts else frozenset()
     gaps = {
         x: Diagnostic(WarningCode.CODE_NOT_RUN, f"`{x.text}` never ran.", x.at)
         for x, is_old in parts

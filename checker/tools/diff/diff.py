@@ -49,6 +49,7 @@ from checker.lang.former_names import declared_names
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.introspection import own_annotations
 from checker.lang.model import constants_of, identify
+from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import LIMIT_CODES, NoteCode, WarningCode
 from checker.result.difference import Confirmation, Difference, Obstacle, with_confirmation
 from checker.result.result import Result
@@ -321,7 +322,8 @@ def _with_confirmed_gains(
         if is_lifted
         else ()
     )
-    warnings = tuple(text for text in diff.warnings if text.code not in lifted)
+    has_nodes = bool(parts_of(type(pair.new_model)))  # nothing adds a fault that their model does not declare
+    warnings = tuple(text for text in diff.warnings if has_nodes or text.code not in lifted)
     return attrs.evolve(diff, properties=tuple(properties), warnings=warnings)
 
 

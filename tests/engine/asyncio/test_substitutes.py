@@ -31,7 +31,7 @@ WARNINGS = {
 def test_a_program_gets_the_verdict_in_its_docstring(name):
     result = check(find(str(PROGRAMS / f"{name}.py"))(), engine="asyncio")
     assert violated_names(result) == ([FAILING[name]] if name in FAILING else [])
-    assert result.holds is (name not in FAILING)
+    assert result.has_passed is (name not in FAILING)
     assert name not in WARNINGS or any(WARNINGS[name] in warning for warning in result.warnings)
 
 
@@ -50,7 +50,7 @@ def test_a_program_gets_the_verdict_in_its_docstring(name):
 def test_a_limit_is_reported_only_if_the_code_meets_it(line, warning, tmp_path):
     top = "import uuid\nclass Key(str):\n    def __hash__(self):\n        return hash(str(self))"
     result = run(tmp_path, line, top=top)
-    assert result.holds
+    assert result.has_passed
     assert codes(result) == ({"model-limit"} if warning else set())
     assert any(warning in text for text in result.warnings)
 

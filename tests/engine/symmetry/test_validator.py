@@ -89,13 +89,13 @@ def test_without_symmetry_an_asymmetric_spec_is_accepted(flaw: Flaw, culprit: st
 def test_an_unselected_asymmetric_property_is_ignored() -> None:
     """Only what the search relies on is validated."""
     result = check(Waiting(flaw=Flaw.PROPERTY), properties=["all_are_there"])
-    assert result.holds
+    assert result.has_passed
 
 
 def test_a_symmetric_spec_passes_validation() -> None:
     """In a small model, every state is validated."""
     result = check(Waiting())
-    assert result.holds
+    assert result.has_passed
     assert result.symmetry is not None
     assert (result.symmetry.sorts, result.symmetry.samples) == ((("Peer", 3),), result.states.distinct)
     assert (result.states.distinct, result.states.represented) == (4, 8)
