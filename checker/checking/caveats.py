@@ -23,6 +23,7 @@ from checker.frontend.user_code import list_roots
 from checker.lang.bounds import MENTIONED, SAMPLED
 from checker.lang.errors import Location
 from checker.lang.model import Model
+from checker.lang.owners import Owner, owner_of
 from checker.library.discovery import is_broken
 from checker.library.packages import list_packages
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
@@ -68,6 +69,11 @@ def _warn_of_blocking_calls(calls: tuple[Location, Location]) -> Diagnostic:
     return Diagnostic(WarningCode.BLOCKING_CALLS, text, calls[1])
 
 
+def _identify_place(at: Location) -> tuple[str, int]:
+    """A user accepts each line of their own code, but cannot comment on a library."""
+    return at.file, at.line if owner_of(at.file) is Owner.USER else 0
+
+
 def _warn_of_inspected_strings(declaration: Declaration) -> Iterator[Diagnostic]:
     """Warn unless the few strings that clients send stand for all others."""
     model = declaration.model
@@ -82,7 +88,7 @@ def _warn_of_inspected_strings(declaration: Declaration) -> Iterator[Diagnostic]
     has_constants = any(isinstance(each, str) for each in getattr(model, MENTIONED))
     within_bounds = (Use.COUNTS,) if has_constants else (Use.COUNTS, Use.ORDERS)
     inspections = [each for each in list_inspections(declaration) if each.use not in within_bounds]
-    for _, (found, *_) in groupby(inspections, lambda each: each.at and (each.at.file, each.at.line)):
+    for _, (found, *_) in groupby(inspections, lambda each: each.at and _identify_place(each.at)):
         code = f"the code at {format_place(found.at)}" if found.at else "the model"
         text = (
             f"{code} {found.description}. Clients send only a few strings as {' and '.join(fields)}, "

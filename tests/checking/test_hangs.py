@@ -255,7 +255,7 @@ class CountsAttempts(Model[Attempts]):
             await step()
 
 
-@pytest.mark.parametrize(("may_succeed", "codes"), [(True, []), (False, [WarningCode.HIDDEN_DEADLOCK])])
+@pytest.mark.parametrize(("may_succeed", "codes"), [(True, []), (False, [WarningCode.END_NOT_CHECKED])])
 def test_a_loop_that_only_a_bound_ends_is_a_warning(may_succeed, codes):
     assert outcome(check(CountsAttempts(may_succeed))) == codes
 

@@ -32,7 +32,7 @@ class Fragile(Model[State]):
 
 
 def claim_warnings(result: Result) -> list[str]:
-    return [text for text in result.warnings if text.code is WarningCode.CLAIM_NOT_PROVED]
+    return [text for text in result.warnings if text.code.value.startswith("claim-not-")]
 
 
 @pytest.mark.parametrize(

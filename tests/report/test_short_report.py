@@ -34,6 +34,8 @@ HARMLESS = {
 }
 """Listed again here, so that hiding another code needs a second look."""
 
+CLAIMED = {"unfinished_claims": ((("top", 4),),)}
+
 
 @pytest.fixture(scope="module")
 def passed() -> Result:
@@ -55,7 +57,9 @@ def test_a_pass_shows_every_code_that_is_not_known_to_be_harmless(passed, code):
     note = Diagnostic(code, "the message")
     result = evolve(passed, notes=(note,), warnings=(note,))
     assert ("the message" in report(result)) == (code not in HARMLESS)
-    assert ("1 warning" in report(result).splitlines()[-1]) == isinstance(code, WarningCode)
+    last = report(result).splitlines()[-1]
+    assert last.startswith("INCONCLUSIVE") == note.is_gap
+    assert ("1 warning" in last) == (isinstance(code, WarningCode) and not note.is_gap)
     assert "the message" in report(result, verbose=True)
 
 
@@ -65,7 +69,7 @@ def test_a_pass_shows_every_code_that_is_not_known_to_be_harmless(passed, code):
         ({"notes": ("no code",)}, "note: no code"),
         ({"compaction": Compaction(bits=40, missed=0.01)}, "a state was missed is at most 0.01"),
         ({"bounds_reached": (BoundReached("type", "n: 0..3", 1, "", 2, path="n"),)}, "reached: n: 0..3"),
-        ({"larger_bounds": (WithLarger((("top", 4),), "not finished"),)}, "4  not finished"),
+        ({"larger_bounds": (WithLarger((("top", 4),), "not finished"),), **CLAIMED}, "4  not finished"),
         ({"larger_bounds": (WithLarger((("top", 4),), "refused"),)}, "4  cannot be checked"),
         (
             {"larger_bounds": (WithLarger((("top", 4),), "sampled", sample=Sample(0, 3, 9, 1)),)},
@@ -85,14 +89,16 @@ def test_limits_without_a_code_are_shown(passed, fields, text, verbose):
 def test_a_recheck_does_not_inherit_an_unbounded_network(passed):
     constants = ("top", 3), ("crashes", 1), ("max_in_flight", 2)
     attempts = (WithLarger((("top", 4),), "not finished"),)
-    result = evolve(passed, constants=constants, cluster=ClusterSize(3, None, None), larger_bounds=attempts)
+    result = evolve(
+        passed, constants=constants, cluster=ClusterSize(3, None, None), larger_bounds=attempts, **CLAIMED
+    )
     assert re.search(r"3 +any +any  holds\n +4 +1 +2  not finished\n", report(result))
 
 
 def test_the_last_line_fits_and_keeps_its_caveats(passed, failed):
     bounds = tuple(BoundReached("type", f"f{n}: 0..3", 1, "", 2, path=f"f{n}") for n in range(4))
     notes = [
-        Diagnostic(code, "long " * 40) for code in (WarningCode.MODEL_LIMIT, NoteCode.PROPERTIES_SKIPPED)
+        Diagnostic(code, "long " * 40) for code in (WarningCode.NO_SOMETIMES, NoteCode.PROPERTIES_SKIPPED)
     ]
     limited = evolve(passed, notes=notes, warnings=notes, bounds_reached=bounds, spec="s" * 90)
     assert "bounds reached: f0; f1; f2; f3\n" in report(limited)
@@ -140,7 +146,7 @@ def test_a_trace_that_violates_two_properties_appears_once(failed):
     ],
 )
 def test_an_unfinished_recheck_has_a_command(passed, attempt, command):
-    text = report(evolve(passed, larger_bounds=(attempt,)), arguments=("a b.py", "x=1", "top=2"))
+    text = report(evolve(passed, larger_bounds=(attempt,), **CLAIMED), arguments=("a b.py", "x=1", "top=2"))
     assert f"To finish: quorate {command}\n" in text
 
 

@@ -60,7 +60,7 @@ def load(folder, body, fair=True, members="", goal=REACHES, nodes=1):
 
 def decide(model, engine="asyncio"):
     result = check(model, engine=engine, properties=["live"])
-    assert result.exit_code in (0, 1), result["live"].evidence
+    assert result.has_passed or result.violated, result["live"].evidence
     return result["live"].holds
 
 
