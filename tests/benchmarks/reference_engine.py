@@ -19,6 +19,7 @@ from attrs import evolve
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script, by path
 
+from checker import check
 from checker.engine.declare import declare
 from checker.lang import Map
 from checker.lang.model import Model
@@ -34,7 +35,6 @@ from specs.transactions.two_phase_commit import (
     TwoPhaseCommit,
 )
 from tests.benchmarks.table import NOTHING, head, row
-from tests.one_search import check
 
 COMMIT, ABORT = Decided(Outcome.COMMIT), Decided(Outcome.ABORT)
 

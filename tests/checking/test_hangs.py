@@ -172,7 +172,7 @@ def test_a_search_without_the_graph_says_so():
 
 def test_an_exhausted_budget_is_a_warning(monkeypatch):
     monkeypatch.setattr(hangs, "MAX_STATES", 1)
-    assert outcome(check(WithAction())) == [WarningCode.HIDDEN_DEADLOCK]
+    assert outcome(check(WithAction())) == [WarningCode.END_NOT_CHECKED]
 
 
 @frozen
@@ -237,7 +237,8 @@ class EndsOnlyByCrash(WritesWhilePolling):
 
 @pytest.mark.parametrize("cls", [WritesWhilePolling, EndsOnlyByCrash, ReadsForever, DaemonHidesTheEnd])
 def test_a_loop_that_may_be_intended_is_a_warning(cls):
-    assert outcome(check(cls())) == [WarningCode.HIDDEN_DEADLOCK]
+    code = WarningCode.END_NOT_CHECKED if cls is DaemonHidesTheEnd else WarningCode.HIDDEN_DEADLOCK
+    assert outcome(check(cls())) == [code]
 
 
 class Attempts(Shared):
@@ -355,7 +356,7 @@ class BusyUntilAction(Model[State]):
 def test_a_violation_behind_a_busy_daemon_is_a_warning():
     for engine in ("auto", "asyncio"):
         stopped = check(BusyUntilAction(), properties=["is_stopped"], engine=engine)
-        assert outcome(stopped) == [WarningCode.HIDDEN_DEADLOCK]
+        assert outcome(stopped) == [WarningCode.END_NOT_CHECKED]
         assert outcome(check(BusyUntilAction(), properties=["is_clean"], engine=engine)) == []
 
 

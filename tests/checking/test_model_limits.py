@@ -216,7 +216,7 @@ def test_a_deadlock_at_the_horizon_names_it():
 @pytest.mark.parametrize(("lease", "codes"), [(1, []), (2, [WarningCode.CLOCK_HORIZON])])
 def test_a_late_start_is_no_deadlock_but_delays_must_fit_the_horizon(lease, codes):
     result = check(Sleeps(lease))
-    assert (result.holds, limits(result)) == (True, codes)
+    assert (result.has_passed, limits(result)) == (True, codes)
 
 
 def test_a_wait_at_the_horizon_hides_no_later_deadlock():

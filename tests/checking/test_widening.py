@@ -98,11 +98,11 @@ def small_budget(monkeypatch):
 def test_a_cut_names_the_field_on_the_verdict_line_and_fails_strict(run, model, name):
     result = run(model)
     assert WarningCode.GUESSED_BOUND in [warning.code for warning in result.warnings]
-    assert (exit_code(result), exit_code(result, strict=True)) == (0, 3)
+    is_local = isinstance(model, EndlessLocal)  # its process never ends, which is a gap
+    assert (exit_code(result), exit_code(result, strict=True)) == (3 if is_local else 0, 3)
     report = CheckReport((Checked(result, 0),))
     assert any(line.startswith("warning: ") and name in line for line in report.text().splitlines())
-    # The description of a local does not fit the verdict line.
-    assert ("warnings" if isinstance(model, EndlessLocal) else name) in report.verdict_line
+    assert is_local or name in report.verdict_line
 
 
 def test_the_last_complete_search_stands_when_the_budget_runs_out():

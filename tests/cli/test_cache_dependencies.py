@@ -182,7 +182,8 @@ def test_a_module_that_was_loaded_before_is_not_trusted(check, monkeypatch):
 def test_an_uncertain_spec_is_never_cached(check, code, place):
     write("s.py", spec(limit=1, **{place: code}))
     does_io = any(call in code for call in ("os.system", "os.stat", "os.open", "write_text"))
-    assert [check(), check()] == [REFUSED if does_io and place == "action" else PASS] * 2
+    in_action = REFUSED if does_io else (False, 3) if "hash" in code else PASS
+    assert [check(), check()] == [in_action if place == "action" else PASS] * 2
 
 
 @pytest.mark.parametrize("file", ["s.py", "limits.py"])

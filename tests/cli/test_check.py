@@ -27,6 +27,7 @@ def test_symmetry_is_on_by_default_and_represents_the_same_number_of_states(quor
 def test_json_has_every_documented_key(quorate, specs):
     data = json.loads(quorate("check", specs / "counter.py", "--format", "json").stdout)
     assert set(data) == {
+        "gaps", "accepted",
         "schema", "spec", "constants", "engine", "mode", "verdict", "exit_code", "stopped", "states",
         "seconds", "properties", "actions", "bounds_reached", "notes", "symmetry", "workers", "compaction",
         "proof", "warnings", "not_native", "unfinished", "larger_bounds", "cluster", "from_cache", "stop_reason", "diagnostics",

@@ -61,9 +61,9 @@ def assert_verdict(result, exit_code: int, evidence: str) -> None:
 @pytest.mark.parametrize(
     ("command", "exit_code", "evidence"),
     [
-        ("check counter.py", 0, "4 properties hold, exhaustive for this size, 5 states; 1 warning"),
-        ("check counter.py --brief", 0, "4 properties hold"),
-        ("check counter.py --verbose --report json=-", 0, "4 properties hold"),
+        ("check counter.py", 0, "3 properties hold, exhaustive for this size, 5 states; 1 warning"),
+        ("check counter.py --brief", 0, "3 properties hold"),
+        ("check counter.py --verbose --report json=-", 0, "3 properties hold"),
         ("check counter.py --strict", 3, "rejected by --strict"),
         ("check counter.py -c jump=9 --property only_grows --strict-bounds", 3, "1 property holds"),
         ("check counter.py --max-states 2", 3, "2 states"),

@@ -125,7 +125,7 @@ class Commits(Model[Catalog]):
     ids=repr,
 )
 def test_a_correct_model_passes(model, engine):
-    assert check(model, engine=engine).exit_code == 0
+    assert check(model, engine=engine).has_passed
 
 
 @pytest.mark.parametrize(
@@ -243,7 +243,7 @@ class Overwrite(Model[Bucket]):
 )
 def test_a_missing_409_is_reported_for_a_conditional_write(model, warns, engine):
     result = check(model(), engine=engine)
-    assert result.exit_code == 0
+    assert result.exit_code == (3 if warns else 0)
     assert any("409" in warning for warning in result.warnings) == warns
 
 

@@ -52,7 +52,7 @@ def test_a_cancellation_runs_finally_blocks_and_is_no_failure(tmp_path):
     members = f"cancels: Annotated[int, Cancellations()] = 1\n{at_end('s.db.value == 0')}"
     inside = "try:\n    await s.db.put(1)\n    await step()\nfinally:\n    await asyncio.shield(s.db.put(0))"
     outside = "await s.db.put(1)\ntry:\n    await step()\nfinally:\n    await asyncio.shield(s.db.put(0))"
-    assert run(tmp_path, inside, members=members).holds
+    assert run(tmp_path, inside, members=members).has_passed
     assert violated_names(run(tmp_path, outside, members=members)) == ["goal"]
     assert violated_names(run(tmp_path, inside, members=f"late: bool = True\n{members}")) == ["goal"]
 

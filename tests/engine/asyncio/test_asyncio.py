@@ -225,7 +225,7 @@ def test_a_deadline_passes_without_a_fault_if_nothing_comes_sooner(tmp_path):
     """
     assert violated_names(run(tmp_path, body.format(3), members=at_end("s.n == 1"))) == ["goal"]
     shorter = run(tmp_path, body.format(1), members=at_end("s.n == 1"))
-    assert shorter.holds
+    assert shorter.has_passed
     assert codes(shorter) == {"fault-not-injected"}
 
 

@@ -143,7 +143,7 @@ def test_a_global_is_private_and_the_report_says_so(tmp_path):
     result = run_blocking(
         tmp_path, "END.append(1)\ns.db.get()\ns.n = len(END)", nodes=2, members=at_end("s.n == 1")
     )
-    assert result.holds
+    assert result.has_passed
     assert any(re.search(r"changes `\S*END`", warning) for warning in result.warnings)
 
 

@@ -31,7 +31,7 @@ def test_processes_share_hidden_state_which_no_rerun_leaks(kind, tmp_path):
     body = "await s.db.get()\ns.log.append(fresh())\nawait s.db.get()\ns.log.append(fresh())"
     module = build(tmp_path, body, top=COUNTERS[kind], nodes=2, members=at_end("s.log == [1, 2, 3, 4]"))
     result = check(module.Spec(), engine="asyncio")
-    assert result.holds
+    assert result.has_passed
     assert codes(result) == {"model-limit"}
     assert module.fresh() == 1 or kind == "generator"
 

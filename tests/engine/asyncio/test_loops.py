@@ -95,7 +95,7 @@ def _keep_lowest_caps(monkeypatch):
 def test_a_finite_loop_is_followed_to_its_end(name, tmp_path):
     total, body = FINITE[name]
     result = run(tmp_path, body, top=TOP, members="attempts: int = 5\n" + at_end(f"s.db.value == {total}"))
-    assert result.holds
+    assert result.has_passed
     assert str(result.verdict) == "exhaustive for this size"
 
 

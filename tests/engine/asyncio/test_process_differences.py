@@ -122,7 +122,7 @@ def test_each_blocking_process_has_its_own_order_of_a_set(tmp_path):
 def test_a_set_keeps_its_order_in_one_process(define, tmp_path):
     wait = "await " * (define != "def")
     body = f"keys = {{'a', 'b'}}\nfirst = list(keys)\n{wait}s.db.get()\nassert first == list(keys)"
-    assert run(tmp_path, body, define=define).holds
+    assert run(tmp_path, body, define=define).has_passed
 
 
 def test_set_orders_are_explored_in_a_module_found_only_by_name(tmp_path, monkeypatch):
@@ -283,7 +283,7 @@ def test_an_abandoned_search_with_pauses_is_a_warning_unless_a_witness_needs_it(
     monkeypatch.setattr(widening, "PAUSE_STATES", 1)
     monkeypatch.setattr(widening, "MULTIPLE", 1)
     result = run_blocking(tmp_path, LEASE, nodes=2)
-    assert result.holds
+    assert result.has_passed
     assert "without a pause" in str(result.warnings)
     (folder := tmp_path / "witness").mkdir()
     assert run_blocking(

@@ -241,7 +241,7 @@ def test_a_loop_is_not_decided_from_a_sample_of_orders(spec):
 
 def test_a_native_search_that_cannot_start_in_every_order_warns():
     result = check_model(InBoundary(), engine="native")
-    assert result.holds
+    assert result.has_passed
     assert len(order_warnings(result)) == 1
 
 
@@ -251,7 +251,7 @@ def test_a_search_that_started_in_canonical_order_resumes_with_its_warning(tmp_p
     with pytest.raises(CallError, match="another version"):
         check_model(LongInBoundary(limit=8), disk=resume)
     result = check_model(LongInBoundary(), disk=resume)
-    assert result.holds
+    assert result.has_passed
     assert result.states.distinct == 9
     assert len(order_warnings(result)) == 1
 
@@ -263,7 +263,7 @@ def test_a_simulation_warns_of_a_position_in_a_set():
 @pytest.mark.parametrize("spec", [Position, PositionInInvariant])
 def test_a_position_in_a_set_runs_natively_with_one_warning(spec):
     result = check_model(spec(), engine="native")
-    assert result.holds
+    assert result.has_passed
     (warning,) = order_warnings(result)
     assert "test_set_order.py:" in str(warning)
     assert warning.code in LIMIT_CODES  # so that `diff` repeats it

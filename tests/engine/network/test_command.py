@@ -80,7 +80,7 @@ def command(tmp_path):
 def test_merge_with_the_bounded_search(run, members, options, violated):
     result = run(write_spec(*members), deadlock=True, **options)
     assert {prop.name for prop in result.violated} == violated
-    assert result.exit_code == bool(violated)
+    assert result.has_passed != bool(violated)
 
 
 ABSTRACT = """
@@ -137,7 +137,7 @@ def test_expensive_property_is_checked_only_by_name(monkeypatch):
 @pytest.mark.parametrize("option", ["--verbose", "--format=json"])
 def test_reports(command, members, option):
     result = command(members, option, "--any-crashes", "--no-deadlock", "--no-larger-bounds")
-    assert result.exit_code == (FAILS in members), result.output
+    assert result.exit_code == (1 if FAILS in members else 3), result.output
     assert json.loads(result.stdout) if option == "--format=json" else "below_t" in result.stdout
 
 
@@ -156,7 +156,7 @@ def test_saved_trace_replays(command, tmp_path, options):
 @pytest.mark.parametrize("member", ["fifo: bool = True", SMALL], ids=["refused", "undecided"])
 def test_recheck_follows_the_bounded_search(run, member):
     result = run(write_spec(member, HOLDS), larger_bounds=["max_in_flight"])
-    assert result.holds
+    assert result.has_passed
     assert result.larger_bounds
     assert WarningCode.BOUNDED_NETWORK in [warning.code for warning in result.warnings]
 
@@ -211,7 +211,7 @@ def write_loop(condition, body):
 def test_endless_loop_on_an_impossible_input_is_no_error(run, monkeypatch):
     monkeypatch.setattr(watchdog, "SPECULATIVE_S", 0.3)
     result = run(write_loop("message == node.count == 1", "i += 1"))
-    assert result.holds
+    assert result.has_passed
     assert any("does not return" in warning for warning in result.warnings)
 
 

@@ -79,7 +79,7 @@ def test_override_is_refused(tmp_path, name):
 def test_other_environment_keeps_its_verdict(run, member, reason, exit_code):
     result = run(write_spec(member, FAILS))
     assert_refused(result, reason)
-    assert result.exit_code == exit_code
+    assert result.exit_code == (exit_code or 3)
 
 
 @pytest.mark.parametrize(
@@ -109,7 +109,7 @@ def test_restriction_rules_out_a_violation(run):
     )
     assert_decided(run(write_spec(drops, HOLDS)), 0)
     result = run(write_spec(drops, FAILS))
-    assert result.holds
+    assert result.has_passed
     assert_refused(result, "rules out")
 
 
@@ -171,7 +171,7 @@ def test_recording_that_uses_more_than_the_history(run, member):
 
 def test_violation_that_needs_duplication_is_a_note(run):
     result = run(write_spec(COUNTS_COPIES, HOLDS))
-    assert result.exit_code == 0
+    assert result.has_passed
     assert NoteCode.NETWORK_ASSUMPTION in [note.code for note in result.notes]
     assert_decided(run(write_spec(COUNTS_COPIES, HOLDS), {"duplicating": True}), 1)
 
@@ -263,7 +263,7 @@ def test_mistake_on_an_unreachable_input_is_ignored(run, step):
 
 def test_assertion_against_duplicates_keeps_the_bounded_search(run):
     result = run(write_spec(write_method(RECEIVE, f"assert message > node.count\nreturn {INHERITED}"), HOLDS))
-    assert result.holds
+    assert result.has_passed
     assert_refused(result, "duplicated")
 
 

@@ -4,10 +4,8 @@ import asyncio
 from contextlib import suppress
 from typing import Annotated
 
-from quorate import Cancellations, Model, RedisServer, Shared, at_end, frozen, process
+from quorate import Cancellations, Model, RedisServer, Shared, at_end, check, frozen, process
 from redis.exceptions import LockError
-
-from tests.one_search import check
 
 
 class State(Shared):

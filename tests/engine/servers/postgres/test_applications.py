@@ -133,6 +133,6 @@ def load(count):
 def test_the_loaders_of_a_query_are_no_loop_but_their_order_is_reported(tmp_path):
     code, output = run(tmp_path, ORM, One="load(1)", Six="load(6)")
     one, six = output.split("holds:")[1:]
-    assert (code, "cut off" in output) == (0, False), output
+    assert (code, "cut off" in output) == (3, False), output
     assert "several relationships" not in one
     assert "several relationships" in six
