@@ -5,7 +5,6 @@ late timer counts as taken at the deadline, so the timers that it sets run from 
 steps that the model would have, and only its messages are late.
 """
 
-import time
 from collections.abc import Callable, Iterable, Iterator
 from math import inf
 from typing import Any
@@ -14,14 +13,10 @@ from checker.lang import CancelTimer, SetTimer, Timeout
 from checker.lang.node_class import list_countdowns
 from checker.lang.system_cluster import TimedCluster
 from impl.node import Batch, Effect, Input, Instance, Node
+from impl.system import read_clock
 
 DEFAULT_TICK_S = 0.5
 """The length of a tick unless `cluster.toml` has another."""
-
-
-def read_clock() -> float:
-    """Return a monotonic time in seconds. On Linux it includes the time for which the machine was suspended."""
-    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
 
 class Countdowns:

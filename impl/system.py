@@ -25,6 +25,11 @@ the last.
 """
 
 
+def read_clock() -> float:
+    """Return a monotonic time in seconds, which includes the time for which the machine was suspended."""
+    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
+
+
 def set_ack_timeout(connection: socket.socket, milliseconds: int) -> None:
     """Make the kernel drop a connection whose data stays unacknowledged for this long."""
     if hasattr(socket, "TCP_USER_TIMEOUT"):

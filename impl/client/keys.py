@@ -1,36 +1,29 @@
 """Implements `specs.client.updates.Keys` on a `Store`, and encodes the values of those coroutines."""
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Protocol
+from typing import Any
 
 from attrs import frozen
 
-from impl.client.errors import ConditionFailed, StoreError
+from impl.client.errors import StoreError
 from specs.client.updates import Vector
 from specs.store.operations import Condition, Entry
-
-
-class _Transactions(Protocol):
-    """The methods of `Store` that `StoreKeys` needs."""
-
-    def entry(self, key: str) -> Entry | None: ...
-    def swap(self, key: str, old: bytes | None, new: bytes) -> bool: ...
-    def transact(self, conditions: Iterable[Condition], *, put: Mapping[str, bytes]) -> object: ...
 
 
 @frozen
 class StoreKeys[T]:
     """Keys with values of one type. The methods block, and never suspend."""
 
-    store: _Transactions
+    entry: Callable[[str], Entry | None]
+    rewrite: Callable[[Sequence[Condition], Mapping[str, bytes]], bool]
     encode: Callable[[T], bytes]
     decode: Callable[[bytes], T]
 
     async def read(self, key: str) -> tuple[T | None, int]:
         """Read and decode a key. Raises StoreError if its value has another type."""
-        entry = self.store.entry(key)
+        entry = self.entry(key)
         if entry is None:
             return None, 0
         try:
@@ -40,23 +33,20 @@ class StoreKeys[T]:
 
     async def swap(self, key: str, old: T | None, new: T) -> bool:
         """Set a key if it has the value `old`."""
-        return self.store.swap(key, None if old is None else self.encode(old), self.encode(new))
+        return self._write_all(
+            [Condition(key, 0) if old is None else Condition(key, value=self.encode(old))], new
+        )
 
     async def write(self, key: str, value: T, revision: int) -> bool:
         """Set a key if it is at `revision`."""
-        return self._write_all({key: revision}, value)
+        return self._write_all([Condition(key, revision)], value)
 
     async def write_with_receipt(self, key: str, value: T, revision: int, receipt: str) -> bool:
         """Set a key and create its receipt in one transaction."""
-        return self._write_all({key: revision, receipt: 0}, value)
+        return self._write_all([Condition(key, revision), Condition(receipt, 0)], value)
 
-    def _write_all(self, revisions: Mapping[str, int], value: T) -> bool:
-        conditions = [Condition(key, revision) for key, revision in revisions.items()]
-        try:
-            self.store.transact(conditions, put=dict.fromkeys(revisions, self.encode(value)))
-        except ConditionFailed:
-            return False
-        return True
+    def _write_all(self, conditions: Sequence[Condition], value: T) -> bool:
+        return self.rewrite(conditions, {each.key: self.encode(value) for each in conditions})
 
 
 def encode_integer(number: int) -> bytes:

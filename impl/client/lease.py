@@ -15,6 +15,7 @@ from attrs import frozen
 from impl.client.errors import LeaseLost, LockTimeout, StoreError, TranslatedErrors, require_success
 from impl.coroutines import run_blocking
 from impl.services.store.client import StoreClient
+from impl.system import read_clock
 from specs.client.lease_lock import LeaseLock
 from specs.store.operations import Fence
 
@@ -35,7 +36,7 @@ class _StoreLock:
     name: str
 
     def time(self) -> float:
-        return time.monotonic()
+        return read_clock()
 
     async def acquire(self, owner: str, ttl: float) -> int:
         with TranslatedErrors():
@@ -55,8 +56,8 @@ class _StoreLock:
 class Lease:
     """The hold on a lock. `token` is its fencing token, which is higher than that of any earlier holder.
 
-    A process that is paused or cut off for two thirds of `ttl` can lose the lock, and the client's clock may
-    stop while its machine is suspended. A grant that takes more than half of `ttl` to arrive is given back. A
+    A process that is paused or cut off for two thirds of `ttl` can lose the lock.
+    A grant that takes more than half of `ttl` to arrive is given back. A
     lease stays with the process that acquired it.
     """
 
@@ -154,7 +155,7 @@ class Lease:
     def _renew(self) -> None:
         """Keep extending the lease until it is stopped or lost."""
         reserve = (1 - RENEW_AFTER) * self._lock.ttl
-        while not self._stopping.wait(max(FIRST_PAUSE_S, self._lock.expires - reserve - time.monotonic())):
+        while not self._stopping.wait(max(FIRST_PAUSE_S, self._lock.expires - reserve - read_clock())):
             if self.lost:
                 return
             with suppress(StoreError):  # retry until the lease runs out

@@ -131,9 +131,9 @@ class Store:
         """`spec_folder` is the cluster's folder, if it runs a spec."""
         self._client, self._spec_folder = client, spec_folder
         self._types: dict[type[Any], Any] = {}  # for each class of request
-        self._bytes = StoreKeys[bytes](self, bytes, bytes)
-        self._integers = StoreKeys(self, encode_integer, decode_integer)
-        self._vectors = StoreKeys(self, encode_vector, decode_vector)
+        self._bytes = StoreKeys[bytes](self.entry, self._rewrite, bytes, bytes)
+        self._integers = StoreKeys(self.entry, self._rewrite, encode_integer, decode_integer)
+        self._vectors = StoreKeys(self.entry, self._rewrite, encode_vector, decode_vector)
 
     def __enter__(self) -> Self:
         return self
@@ -298,6 +298,12 @@ class Store:
         return _read_batches(watching)
 
     # -- read-modify-write, by the checked coroutines of `specs.client.updates` --
+
+    @TranslatedErrors()
+    def _rewrite(self, conditions: Iterable[Condition], values: Mapping[str, bytes]) -> bool:
+        """Set keys and keep their expiry, if the conditions hold."""
+        response = self._client.transact(conditions, values, keeps_leases=True)
+        return response.status_code != 412 and require_success(response).is_success
 
     def update(self, key: str, function: Callable[[bytes | None], Value]) -> bytes:
         """Store and return `function(value)`. If another client writes the key meanwhile, `function` runs again.

@@ -30,6 +30,7 @@ class Level(IntEnum):
     INTRODUCTIONS = 0  # also transactions, key leases and membership changes
     FENCES = 1  # fenced transactions
     CAUSAL_SNAPSHOTS = 2
+    KEPT_LEASES = 3  # writes that keep a key's expiry
 
 
 LEVEL = max(Level)

@@ -2,7 +2,8 @@
 
 A record is `[CHECKSUM NUMBER SYNCED BASE64]` and a newline, where the checksum is the CRC-32 of the other fields.
 Brackets never occur inside one, so intact records can be found after any damage, and no command can imitate one.
-The checkpoint file holds a single record.
+The checkpoint file holds a single record. So does the file `closed`: its `SYNCED` shows how long the log was when it
+was last closed, which no later record may be left to do. It needs no sync, since an older number is also true.
 
 A new folder gets its first checkpoint as a draft, then the log, and then the draft is renamed. So an interrupted
 creation cannot be mistaken for a lost file.
@@ -23,6 +24,7 @@ import threading
 import zlib
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
 
@@ -43,7 +45,8 @@ class WriteAheadLog:
     Threads can share a log, but a forked child cannot use it. After an I/O error it is closed: open it again.
 
     Raises:
-        CorruptLog: if a file is missing, or synced data before the tail is damaged. The files are left as they are.
+        CorruptLog: if a file is missing, or synced data is damaged. Only after a crash may the last records go unnoticed.
+            The files are left as they are.
         BlockingIOError: if the log is already open, in this process or another.
     """
 
@@ -57,7 +60,7 @@ class WriteAheadLog:
             self._log = Log(self._files)
             self.state, self.commands = self._run(self._log.recover)
         except CorruptLog as error:
-            raise CorruptLog(f"{folder}: {error}; restore the folder from a backup") from None
+            raise CorruptLog(f"{folder}: {error}; restore the folder from a backup, as a whole") from None
 
     def __enter__(self) -> Self:
         return self
@@ -69,7 +72,7 @@ class WriteAheadLog:
         """Close the log without syncing it, so that it can be opened again."""
         if os.getpid() == self._pid:
             with self._mutex:
-                self._files.close()
+                self._files.close(self._log.synced)
 
     def append(self, command: bytes, *, sync: bool = True) -> int:
         """Append a command and return its sequence number, from 1. With `sync`, it is durable on return."""
@@ -109,6 +112,7 @@ class _Files:
         folder.mkdir(exist_ok=True)
         self._folder = folder.resolve()
         self._checkpoint, self._draft = self._folder / "checkpoint", self._folder / "draft"
+        self._closed = self._folder / "closed"
         self._contents = b""  # as read; a page whose sync has failed may be evicted before a second read
         self._ends = [0]  # the size of the file with each number of the records that were read
         self._lock = (folder / "lock").open("ab")
@@ -139,9 +143,12 @@ class _Files:
             sync_path(self._folder)
             self._draft.replace(self._checkpoint)
 
-    def close(self) -> None:
+    def close(self, synced: int = 0) -> None:
         if not self._lock.closed:
             with self._lock:
+                if synced:
+                    with suppress(OSError):  # a full disk must not keep the log open
+                        self._closed.write_bytes(_encode(Record(0, synced, b"")))
                 self.log.close()
                 fcntl.flock(self._lock, fcntl.LOCK_UN)  # a forked child's descriptor would keep the lock
 
@@ -150,7 +157,8 @@ class _Files:
         self._contents = self.log.read()
         matches = [*RECORD.finditer(self._contents)]
         self._ends = [0, *(match.end() for match in matches)]
-        return [_decode(match) for match in matches]
+        closing = [RECORD.fullmatch(self._closed.read_bytes())] if self._closed.exists() else []
+        return [_decode(match) for match in (*matches, *closing)]
 
     async def append_log(self, record: Record) -> None:
         data = memoryview(_encode(record))

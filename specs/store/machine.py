@@ -221,7 +221,7 @@ class Machine:
         entry = None if value is None else op.Entry(value, revision)
         size = state.size + bytes_of(key, entry) - bytes_of(key, state.entries[key])
         entries = state.entries.set(key, entry)
-        if not lease_ms and key not in state.ends:
+        if lease_ms == op.KEEP_LEASE or (not lease_ms and key not in state.ends):
             return evolve(state, revision=revision, size=size, entries=entries)
         size += LEASE_BYTES * (bool(lease_ms) - (key in state.ends))
         leases = Leases(state.ends, state.due).after_write(key, state.now_ms, lease_ms)

@@ -90,6 +90,10 @@ class Condition:
     value: bytes | None = None
 
 
+KEEP_LEASE = -1
+"""The `lease_ms` of a write that leaves the expiry of its key as it is."""
+
+
 @frozen
 class Write:
     """Set a key in a transaction, or delete it if `value` is None. With `lease_ms`, the key expires after that long."""

@@ -101,18 +101,20 @@ class StoreClient(Client):
         delete: Iterable[str] = (),
         get: Iterable[str] = (),
         lease_ms: int | None = None,
+        *,
+        keeps_leases: bool = False,
     ) -> httpx.Response:
         """Atomically write and delete several keys if all conditions and fences hold. The status is 412 if one fails.
 
         Either way, the response has the prior values of the keys in `get`. With `lease_ms`, the written keys
-        expire.
+        expire. If it `keeps_leases`, they expire when they would have.
         """
         conditions, puts, delete, get = [*conditions], dict(put or {}), [*delete], [*get]
         fences = [each for each in conditions if isinstance(each, Fence)]
         compared = [each for each in conditions if not isinstance(each, Fence)]
         for key in (*(each.key for each in compared), *(each.lock for each in fences), *puts, *delete, *get):
             quote_name(key)  # raises if the key is not valid text or is too long
-        lease = {} if lease_ms is None else {"lease_ms": lease_ms}
+        lease = {"keep_lease": True} if keeps_leases else {} if lease_ms is None else {"lease_ms": lease_ms}
         body = {
             "if": [condition_to_json(each) for each in compared],
             "put": [{"key": key, **value_to_json(value), **lease} for key, value in puts.items()],

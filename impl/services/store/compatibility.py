@@ -1,7 +1,7 @@
 """Compatibility with nodes of earlier versions.
 
 The first release cannot decode transactions, key leases or membership changes. Later ones
-lack only fenced transactions, which leave nothing in a snapshot that they cannot decode.
+lack only fenced transactions and writes that keep an expiry, which leave nothing in a snapshot that they cannot decode.
 
 `StoreNode` rejects such requests while an old node is connected. An old node that connects later is sent no
 entry or snapshot that contains them, so it lags until it is upgraded. It still receives heartbeats; otherwise
@@ -35,8 +35,8 @@ def downgrade_message(message: Any, level: int = Level.FIRST_RELEASE) -> Any:
     becomes an empty AppendEntries at index 0, which matches every log.
     """
     if level >= Level.INTRODUCTIONS:
-        lacks_fences = level < Level.FENCES and isinstance(message, AppendEntries)
-        return truncate_entries(message, is_unfenced) if lacks_fences else message
+        may_lack = level < Level.KEPT_LEASES and isinstance(message, AppendEntries)
+        return truncate_entries(message, lambda entry: _find_level(entry) <= level) if may_lack else message
     if isinstance(message, NEW_MESSAGES):
         return None
     if isinstance(message, AppendEntries):
@@ -56,10 +56,21 @@ def truncate_entries(message: AppendEntries, is_supported: Callable[[Entry], boo
     return message if len(supported) == len(message.entries) else evolve(message, entries=supported)
 
 
-def is_unfenced(entry: Entry) -> bool:
-    """True unless this log entry is a fenced transaction."""
+def _find_level(entry: Entry) -> Level:
+    """Return the level that a node needs for an entry, if it has introductions."""
     command: Any = entry.command
-    return isinstance(command, Configuration) or not isinstance(decode_command(command).operation, op.Fenced)
+    operation = None if isinstance(command, Configuration) else decode_command(command).operation
+    if list_kept_leases(operation):
+        return Level.KEPT_LEASES
+    return Level.FENCES if isinstance(operation, op.Fenced) else Level.INTRODUCTIONS
+
+
+def list_kept_leases(operation: op.Operation | None) -> list[str]:
+    """Return the keys that an operation writes without changing their expiry."""
+    inner = operation.transaction if isinstance(operation, op.Fenced) else operation
+    return (
+        [x.key for x in inner.writes if x.lease_ms == op.KEEP_LEASE] if isinstance(inner, op.Transact) else []
+    )
 
 
 def is_compatible_entry(entry: Entry) -> bool:

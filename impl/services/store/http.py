@@ -284,11 +284,11 @@ class Store:
             items: {type: object, required: [lock, token], properties: {lock: *text, token: {type: integer, minimum: 1}}}
           put:
             type: array
-            description: "writes; a value is a string or Base64 bytes, and `lease_ms` makes the key expire"
+            description: "writes; a value is a string or Base64 bytes, `lease_ms` makes the key expire, and `keep_lease` leaves its expiry as it is"
             items:
               type: object
               required: [key]
-              properties: {key: *text, value: *text, base64: *text, lease_ms: {type: integer}}
+              properties: {key: *text, value: *text, base64: *text, lease_ms: {type: integer}, keep_lease: {type: boolean}}
           delete: {type: array, items: {type: string}}
           get: {type: array, items: {type: string}}
         optional: true

@@ -8,7 +8,8 @@ from collections.abc import Callable, Iterable
 from impl.host import Host
 from impl.monitoring.logs import Log
 from impl.monitoring.metrics import STARTS, Vitals
-from impl.node import Batch, Input
+from impl.node import Batch, Changes, Input, Node, Records
+from impl.services.store.commit_guard import CommitGuard
 from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
 from impl.services.store.server_state import server_of
@@ -71,6 +72,17 @@ class MonitoredService(Replicated):
         super().__init__(initial, roster=roster)
         self.leadership = leadership
         self._is_learner = roster.learns
+        self.commit_guard: CommitGuard | None = None
+
+    def start(self, node: Node, records: Records) -> Iterable[Input]:
+        """Start the server, and recall what it knows to be committed."""
+        if self.commit_guard is not None:
+            self.commit_guard.load(records)
+        return super().start(node, records)
+
+    def records(self, batch: Batch) -> Changes:
+        """Raise `CallError` if the batch would discard a committed entry."""
+        return {} if self.commit_guard is None else self.commit_guard.follow(server_of(self._node))
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
         """Apply the batch, then record the leadership state, which is now durable."""

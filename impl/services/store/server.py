@@ -9,11 +9,13 @@ from typing import Any, cast
 
 from starlette.exceptions import HTTPException
 
-from checker.lang import Timeout
+from checker.lang import Timeout, evolve
 from impl.calls import Caller, Pending, Refused, submit
 from impl.host import Busy, Host
 from impl.network.greetings import Level
 from impl.node import Input
+from impl.services.store.compatibility import list_kept_leases
+from impl.services.store.leadership import MonitoredService
 from impl.services.store.lease_timer import LeaseTimer, read_clock
 from impl.services.store.protocol import encode_command
 from impl.services.store.reads import Reads
@@ -36,9 +38,12 @@ TRANSFER_TIMEOUT_S = 1.0
 
 
 async def prepare_shutdown(host: Host) -> None:
-    """Prepare for shutdown: end all watches so that they resume elsewhere, and transfer leadership."""
-    cast(Replicated, host.service).watchers.end()
+    """Prepare for shutdown: end all watches so that they resume elsewhere, transfer leadership, and store what is committed."""
+    service = cast(MonitoredService, host.service)
+    service.watchers.end()
     await transfer_leadership(host)
+    if service.commit_guard is not None:
+        await host.persist(service.commit_guard.take_record())
 
 
 async def transfer_leadership(host: Host) -> None:
@@ -92,6 +97,15 @@ class StoreNode:
             require_upgraded(self.service.released, "transactions or key leases")
         if isinstance(operation, op.Fenced):
             require_upgraded(self.host.peers_below(Level.FENCES), "transactions that depend on a lock")
+        if (keys := list_kept_leases(operation)) and (outdated := self.host.peers_below(Level.KEPT_LEASES)):
+            if isinstance(operation, op.Transact) and not any(
+                x in self.service.applied.state.ends for x in keys
+            ):
+                operation = evolve(
+                    operation, writes=tuple(evolve(x, lease_ms=max(0, x.lease_ms)) for x in operation.writes)
+                )
+            else:
+                require_upgraded(outdated, "writes that keep the expiry of a key")
         pending = Pending(self.leader)
         self.write(operation, pending, session, serial)
         answer: op.Answer = await pending.future

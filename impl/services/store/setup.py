@@ -9,6 +9,7 @@ from impl.labels import name_in
 from impl.node import Node
 from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.store import http
+from impl.services.store.commit_guard import CommitGuard
 from impl.services.store.compatibility import downgrade_message
 from impl.services.store.digests import DIGEST, OMITTED
 from impl.services.store.export_route import ExportRoute
@@ -40,6 +41,7 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
 
     def app(host: Host) -> Any:
         store = StoreNode(host, service, roster)
+        service.commit_guard = CommitGuard()
         service.connected = lambda: host.metrics.connected()
         routes = [
             *http.Store(store.execute, service.changes).routes,

@@ -91,13 +91,19 @@ def _parse_deletion(key: Any, where: str) -> op.Write:
 
 def _parse_put(step: Any, where: str) -> op.Write:
     """Parse an item of `put`."""
-    fields = _check_fields(step, where, "value", "base64", "lease_ms")
+    fields = _check_fields(step, where, "value", "base64", "lease_ms", "keep_lease")
     value = _parse_value(fields, where)
     if value is None:
         raise invalid_request(f"{where} has no `value`; `delete` removes a key")
     lease_ms = fields.get("lease_ms", 0)
     if "lease_ms" in fields:
         _check_number(lease_ms, f"`lease_ms` in {where}", 1, MAX_LEASE_MS)
+    if "keep_lease" in fields:
+        if lease_ms or fields["keep_lease"] is not True:
+            raise invalid_request(
+                f"`keep_lease` in {where} must be true, and cannot be combined with `lease_ms`"
+            )
+        lease_ms = op.KEEP_LEASE
     return op.Write(_parse_key(fields["key"], where), value, lease_ms)
 
 
