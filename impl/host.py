@@ -22,7 +22,7 @@ from checker.lang import CancelTimer, Receive, Send, SetTimer, Sort
 from impl.countdowns import find_countdowns
 from impl.gc_tuning import long_lived_objects
 from impl.monitoring.metrics import NodeMetrics
-from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
+from impl.node import Batch, Changes, Input, Instance, Node, Records, Service, Step, run
 from impl.storage.archive import Archive
 from impl.storage.disk import Disk
 from impl.storage.journal import Journal, NullJournal
@@ -99,6 +99,7 @@ class Host:
             idle_slowdown,
             find_countdowns(node),
         )
+        node.on_timers_set = self._timers.apply
         self._heartbeat = heartbeat
         _, self._heartbeat_interval = delays.get(heartbeat, (0, 0))
         self._heartbeats: dict[Instance, Sequence[Send[Any, Any]]] = {}
@@ -131,6 +132,14 @@ class Host:
         """Resume sending messages and replies, unless the node has halted."""
         if not self.halted:
             self._may_send.set()
+
+    def is_sending(self) -> bool:
+        """True unless the node is held or halted."""
+        return self._may_send.is_set()
+
+    async def read_records(self) -> Records:
+        """Return the contents of the disk, after the writes that have begun."""
+        return await self._loop.run_in_executor(self._writer, self._disk.load)
 
     def halt(self) -> None:
         """Stop sending for good and reject all requests. The node must be replaced."""

@@ -95,6 +95,8 @@ class Node:
         """Instances that the service has discarded. Late messages for them are dropped."""
         self.keeps_states = True
         """If False, a step may change the containers in the states of earlier steps, which saves a copy."""
+        self.on_timers_set: Callable[[Instance, Sequence[Effect]], None] = lambda instance, effects: None
+        """Tells the environment of timers that are set outside any step."""
         self._started: set[Instance] = set()  # since this node has started
         self.timers: set[tuple[Instance, Any]] = set()  # those that are set
         self._timer_versions: Counter[tuple[Instance, Any]] = Counter()

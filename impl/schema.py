@@ -4,6 +4,9 @@ from collections.abc import Mapping
 
 from attrs import frozen
 
+SORTED = "sorted, with the hash "
+"""Begins the value of a constant that contains sets. Earlier versions wrote them in the order of the process."""
+
 
 @frozen
 class Schema:
@@ -23,11 +26,21 @@ def name_constant(name: str) -> str:
     return f"the constant `{name}`"
 
 
+def name_first_value(field: str, node: str) -> str:
+    """Return the fact that holds the value of a durable field for which a node has no record."""
+    return f"the value of `{field}` from `boot` on {node}"
+
+
 def find_difference(own: Mapping[str, str], other: Mapping[str, str], here: str, there: str) -> str | None:
     """Describe the first difference between two sets of facts, or return None. `here` and `there` name their
     owners, with a preposition.
     """
     differing = [key for key in {**own, **other} if own.get(key) != other.get(key)]
+    differing = [
+        x
+        for x in differing
+        if not own.get(x, "").startswith(SORTED) or other.get(x, SORTED).startswith(SORTED)
+    ]
     if not differing:
         return None
     key = next((key for key in differing if key in own and key in other), differing[0])

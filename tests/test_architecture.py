@@ -43,6 +43,7 @@ ALLOWED = {
                                "checker.lang", "attrs", "z3", "cvc5"},
     "specs": {"quorate", "checker.lang", "immutables"},
     "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "checker.library.discovery", "checker.library.node_specs",
+             "checker.frontend.search_bounds", "checker.library.stray_replies",
              "attrs", "cattrs", "cryptography", "httptools", "httpx", "msgpack",
              "prometheus_client", "psutil", "starlette", "structlog", "tomli_w", "uvicorn", "uvloop"},
     "impl.node": {"checker.lang", "attrs"},
@@ -70,7 +71,7 @@ SOURCE_READERS = {
     "old_properties raised_limits reached_code renames revision_inputs rewriting "
     "shared_patches step_code shared_classes upgrades",
     "checker.tools.mutate": "mutant_schema mutants operators vacuity",
-    "impl.services.generic": "notation",
+    "impl.services.generic": "evolution notation",
 }
 """The modules outside `frontend` and `compiler` that import `ast` or `dis`. This list should only shrink."""
 

@@ -11,13 +11,14 @@ from functools import cache, partial
 from attrs import evolve
 
 from checker.checking.novel_steps import list_novel_steps
-from checker.checking.plan.larger_instances import bounds_among, list_search_bounds, raise_bounds
+from checker.checking.plan.larger_instances import bounds_among, raise_bounds
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import OutOfBudget, State
 from checker.engine.temporal.refinement.mapping import Mapping
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import ProcessView
+from checker.frontend.search_bounds import list_search_bounds
 from checker.lang import source
 from checker.lang.errors import QuorateError
 from checker.lang.model import constants_of

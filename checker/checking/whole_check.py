@@ -15,11 +15,14 @@ from checker.checking.plan.unrun_code import list_untaken
 from checker.engine.search.options import CheckOptions
 from checker.engine.simulation.first_messages import make_room_to_start
 from checker.frontend.declared import Declaration
+from checker.frontend.display.show import show
+from checker.lang import source
 from checker.lang.claims import find_claims
 from checker.lang.cluster import Cluster
 from checker.lang.goals import Goal, list_applicable_goals, list_goals
 from checker.lang.model import Model
 from checker.lang.node_handlers import parts_of
+from checker.library.stray_replies import find_stray_replies
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.result import Result
 
@@ -54,6 +57,14 @@ def check_with_recheck(
         result = check_with_unbounded_network(model, options, check_bounded, is_needed=is_needed)
     else:
         result = check_bounded(model, options, before_recheck=before_recheck)
+    if result.has_passed and (parts := parts_of(type(model))) and (strays := find_stray_replies(model)):
+        text = (
+            f"a node replies {show(next(iter(strays.values())))} although no client waits there, so a running node could give that reply to "
+            "the wrong client. Let the node that took the request reply once, or give requests and replies a `RequestId`."
+        )
+        result = add_warnings(
+            result, Diagnostic(WarningCode.STRAY_REPLY, text, source.at_class(parts[0].code))
+        )
     is_chosen = larger_bounds is False or bool(options.disk or options.ray)
     return flag_unexpected_pass(_warn_of_skipped_goals(result, goals, is_chosen=is_chosen), model)
 

@@ -4,7 +4,6 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 import click
-from click.core import ParameterSource
 
 from checker.cli import options, simulate_cluster, torture
 from checker.cli.cluster_certify import certify
@@ -40,9 +39,7 @@ def command() -> None:
     "--nodes",
     "count",
     type=click.IntRange(1, 9),
-    default=3,
-    show_default=True,
-    help="The number of nodes, all on this machine.",
+    help="The number of nodes, all on this machine. [default: 3, unless a spec claims only other sizes]",
 )
 @click.option(
     "--node",
@@ -63,29 +60,48 @@ def command() -> None:
 @click.option(
     "--from", "source", metavar="FILE", help="Import the data in FILE, written by `quorate cluster export`."
 )
+@click.option(
+    "--unchecked", is_flag=True, help="Deploy a spec even if a brief simulation violates a property."
+)
 @click.pass_context
 def init(
     ctx: click.Context,
     folder: Path,
-    count: int,
+    count: int | None,
     node_hosts: tuple[str, ...],
     service: str,
     constants: tuple[str, ...],
     source: str | None,
+    unchecked: bool,
 ) -> None:
-    """Create a cluster, with its certificates and token."""
-    from impl.cluster.creation import make
+    """Create a cluster, with its certificates and token.
 
-    if node_hosts and ctx.get_parameter_source("count") is not ParameterSource.DEFAULT:
+    A spec is first simulated briefly, with that many nodes, a crash and lost messages. Exit code 1: a property is
+    violated, and nothing was created.
+    """
+    from checker.cli.cluster_init import choose_size, read_export, simulate_deployment
+    from impl.cluster.creation import check_empty, make
+    from impl.services.registry import SERVICES
+
+    if node_hosts and count is not None:
         _refuse_both(count)
-    hosts = dict(_parse_node(text) for text in node_hosts)
+    hosts, spec = dict(_parse_node(text) for text in node_hosts), None if service in SERVICES else service
     if len(hosts) < len(node_hosts):
         raise click.UsageError("node names must be unique")
-    nodes = [*hosts] or [f"n{number}" for number in range(1, count + 1)]
-    service, install = resolve_service(service, constants, nodes, folder)
-    if source is None:
+    nodes = [*hosts] or [f"n{number + 1}" for number in range(count or choose_size(spec, constants))]
+    records = read_export(source, nodes if hosts or count else None) if spec and source else {}
+    nodes = [*records] or nodes
+    service, install = resolve_service(service, constants, nodes, folder, records)
+    if spec and not unchecked:
+        check_empty(folder)
+        if report := simulate_deployment(spec, constants, len(nodes)):
+            _say(report)
+            ctx.exit(1)
+    if spec or source is None:
         make(folder, nodes, service, hosts, install)
-        _say(f"made {folder} with the nodes {', '.join(nodes)}")
+        _say(
+            f"made {folder} with the nodes {', '.join(nodes)}{f', which begin with {source}' if source else ''}"
+        )
         return
     summary = make_from(source, folder, nodes, service, hosts)
     _say(f"made {folder} with the nodes {', '.join(nodes)}, which begin with {summary}")
@@ -197,14 +213,14 @@ def leader(ctx: click.Context, folder: Path) -> None:
 def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
     """Show each node's role, term, log and latency.
 
-    Exit code 0: a majority of the nodes answers. 1: no majority answers.
+    Exit code 0: all nodes take part. 3: only a majority answers, or a node is refused. 1: no majority answers.
     """
     import json
     import time
 
     from impl.cluster.client import SILENT
     from impl.cluster.local import explain_failures
-    from impl.cluster.status import collect_status, majority_warning, split_problems
+    from impl.cluster.status import collect_status, is_degraded, majority_warning, split_problems
 
     while True:
         rows = collect_status(folder)
@@ -219,7 +235,7 @@ def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
             else "\n".join([_format_table(table), *problems, *warning])
         )
         if not watch:
-            ctx.exit(1 if warning else 0)
+            ctx.exit(1 if warning else 3 if is_degraded(rows) else 0)
         time.sleep(1)
 
 

@@ -27,10 +27,12 @@ NOUNS = {"entries": "key", "counters": "counter", "locks": "lock", "sessions": "
     help="Read a stopped node's folder, for example after losing the majority. Repeat for each surviving node.",
 )
 def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> None:
-    """Write the keys and counters of a cluster to FILE.
+    """Write the data of a cluster to FILE.
 
     The file has every acknowledged write. For a `store` it is a consistent snapshot, with locks and sessions.
     `quorate cluster init --from FILE` restores it into a new `store`. With - as FILE, it goes to standard output.
+
+    For a spec, the file has the durable state of every node, and `init --service SPEC --from FILE` restores that.
     """
     from checker.cli.report_files import STANDARD_OUTPUT
     from impl.services.store.export_file import check_new, export_to
@@ -48,6 +50,8 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
 def write(out: IO[bytes], folder: Path, folders: Sequence[Path]) -> str:
     """Write the state of a running store, or of stopped nodes. Returns a summary of the contents."""
     header = _write_stopped(out, folders) if folders else _write_running(out, folder)
+    if "nodes" in header:
+        return f"the state of {', '.join(header['nodes'])}"
     summary = format_contents(header["counts"])
     if header["service"] == "store":
         summary += f", up to revision {header['state'].get('revision', 0)}"
@@ -60,10 +64,14 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
     from impl.cluster.client import Client, Unanswered
     from impl.cluster.node_config import identity_of
     from impl.services.generic.export import fetch_merged
+    from impl.services.generic.spec_export import fetch_records
+    from impl.services.registry import SPEC
     from impl.services.store.export_client import fetch
 
     service = settings.read(folder).service
     try:
+        if service == SPEC:
+            return _write_nodes(out, fetch_records(folder))
         if service != "store":
             return _write_state(
                 out, fetch_merged(folder), {"service": service, "cluster": identity_of(folder)}
@@ -84,13 +92,26 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
 
 def _write_stopped(out: IO[bytes], folders: Sequence[Path]) -> Mapping[str, Any]:
     """Export the data of stopped nodes, and warn about writes that may be missing."""
-    from impl.services.stopped_nodes import find_node_folders, read_stopped
+    from impl.services.stopped_nodes import find_node_folders, read_stopped, read_stopped_spec
 
-    recovered = read_stopped([node for each in folders for node in find_node_folders(each)])
+    folders = [node for each in folders for node in find_node_folders(each)]
+    if nodes := read_stopped_spec(folders):
+        return _write_nodes(out, nodes)
+    recovered = read_stopped(folders)
     header = _write_state(out, recovered.state, recovered.about)
     for line in recovered.caveats:
         click.echo(line, err=True)
     return header
+
+
+def _write_nodes(out: IO[bytes], nodes: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Write the records of a spec's nodes."""
+    from impl.services.generic.spec_export import write_records
+
+    write_records(out, nodes)
+    if missing := [name for name, records in nodes.items() if records is None]:
+        click.echo(f"the export lacks {', '.join(missing)}, so it can be read but not restored", err=True)
+    return {"nodes": [name for name in nodes if name not in missing]}
 
 
 def _write_state(out: IO[bytes], state: Any, about: Mapping[str, str]) -> Mapping[str, Any]:
@@ -137,7 +158,7 @@ def check_importing(service: str) -> None:
         raise CallError(
             "call/contradiction",
             f"`{service}` cannot be initialised from an export",
-            why="An export can be restored only into a `store`.",
+            why="The keys and counters of an export can be restored only into a `store`.",
             instead="Leave --service out.",
             at=on_command_line(f"--service {service}"),
         )

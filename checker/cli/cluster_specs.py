@@ -1,6 +1,6 @@
 """Clusters that run a spec: `quorate cluster request` and `state`, and what `init` and the tests share."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -26,9 +26,15 @@ instance = click.option("--instance", default="", help="The protocol instance, i
 
 
 def resolve_service(
-    name: str, constants: Sequence[str], nodes: Sequence[str], folder: Path
+    name: str,
+    constants: Sequence[str],
+    nodes: Sequence[str],
+    folder: Path,
+    records: Mapping[str, Any] | None = None,
 ) -> tuple[str, Callable[[Settings], None]]:
     """Return the service for `--service NAME`, and a function that adds its files to a new cluster in `folder`.
+
+    The nodes of a spec begin with the `records` of an export, if any are given.
 
     Raises:
         CallError, SpecError: if the name is neither a service nor a spec that can run on these nodes.
@@ -52,6 +58,7 @@ def resolve_service(
         # Assembling a node checks the constants.
         assemble(name, NodeConfig(nodes[0], tuple(nodes), {}, settings.Timing(), "", spec=spec))
         return name, lambda cluster: settings.write(folder, evolve(cluster, spec=spec))
+    from checker.frontend.search_bounds import lift_search_bounds
     from checker.library.node_specs import find_tracking_obstacle, list_assumptions
     from checker.tools.validate.worlds import first_world, seed_states
     from impl.services.generic.from_spec import prepare
@@ -67,13 +74,18 @@ def resolve_service(
             why="--service takes a built-in service, the id of a node protocol in `quorate list`, or file.py[:Class].",
             instead=suggestion(name, SERVICES),
         ) from error
-    protocol = plan.assembly.node.protocol
-    seeds = seed_states(protocol, first_world(protocol))
+    protocol = plan.checked
+    seeds = {} if records else seed_states(protocol, first_world(protocol))
+    for bound in lift_search_bounds(protocol)[1]:
+        click.echo(
+            f"warning: `{bound}` still limits the nodes, since they do more than compare it. Raise it with -c",
+            err=True,
+        )
     for assumption in list_assumptions(protocol):
         click.echo(f"warning: real nodes do not guarantee what the model assumes: {assumption}", err=True)
     if obstacle := find_tracking_obstacle(protocol):
         click.echo(f"warning: each step will compare the whole state, because {obstacle}", err=True)
-    return SPEC, partial(plan.install, folder, seeds)
+    return SPEC, partial(plan.install, folder, seeds, records=records or {})
 
 
 def format_violation(check: InvariantCheck) -> str:
@@ -140,8 +152,8 @@ def request(
     REQUEST is written as in the spec, such as 'Delete(Item(d1, 1))', or as JSON. Leave out its `RequestId`: the node
     always assigns a new one, so a request that is sent again is a new request.
 
-    Exit code 0: a node accepted it, even if no reply came. 1: it was refused, or its handler failed. 2: it is not
-    a valid request. 3: no node answered, or the outcome is unknown.
+    Exit code 0: a node replied, or accepted it and the spec has no replies. 1: it was refused, or its handler failed.
+    2: it is not a valid request. 3: no node answered, no reply came, or the outcome is unknown.
     """
     import json
 
@@ -171,7 +183,7 @@ def request(
         )
         click.echo(line, file=reports())
         if answer["outcome"] != "refused":
-            ctx.exit(0 if response.is_success else 1)
+            ctx.exit(1 if not response.is_success else 3 if "ambiguous" in answer else 0)
         was_refused = True
     if was_refused and not as_json:
         click.echo(REFUSAL_NOTE, err=True)

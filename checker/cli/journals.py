@@ -59,17 +59,24 @@ class JournalReport:
     """The result of checking journals. `failure` summarises a violation for the verdict line.
 
     `is_partial` is true of a pass that assumes steps which no journal shows, or leaves invariants unchecked.
+    It `is_unchecked` if the spec has invariants, and none was evaluated.
     """
 
     text: str
     failure: str | None = None
     is_partial: bool = False
+    is_unchecked: bool = False
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code without --strict."""
+        return 1 if self.failure is not None else 3 if self.is_unchecked else 0
 
 
 def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]:
     """Like `check_journals`, but return the report's text and the exit code."""
     report = check_journals(journals, spec)
-    return report.text, 0 if report.failure is None else 1
+    return report.text, report.exit_code
 
 
 def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalReport:
@@ -77,12 +84,16 @@ def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalR
 
     `spec` is the protocol, or None for the one of a built-in service.
     """
+    from checker.frontend.search_bounds import list_search_bounds
     from checker.tools.validate.nodes import Unexplained, validate
 
-    cluster = _read(journals, spec)
-    logs, sources = cluster.logs, cluster.sources
-    any_order = cluster.parts.schema is not None  # these protocols may build their effects from sets
-    result = validate(cluster.parts.node.protocol, logs, cluster.digest, any_order=any_order)
+    for lifts_bounds in (False, True):  # a `SearchBound` limited the nodes of earlier versions
+        cluster = _read(journals, spec, lifts_bounds=lifts_bounds)
+        logs, sources = cluster.logs, cluster.sources
+        any_order = cluster.parts.schema is not None  # these protocols may build their effects from sets
+        result = validate(cluster.parts.node.protocol, logs, cluster.digest, any_order=any_order)
+        if not (isinstance(result, Unexplained) and cluster.runs_spec and list_search_bounds(spec or object)):
+            break
     gaps = "".join(
         f"\n{escape(_format_gap(sources[me][1], entry.missing))}"
         for me, log in logs.items()
@@ -102,13 +113,15 @@ def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalR
     text, violated, is_complete = _check_invariants(cluster, result.order)
     if violated:
         return JournalReport(text + gaps, f"the journals match the protocol, and violate {violated}")
-    return JournalReport(f"{summary}; {text}{gaps}", is_partial=assumes_steps or not is_complete)
+    return JournalReport(
+        f"{summary}; {text}{gaps}", None, assumes_steps or not is_complete, is_complete is None
+    )
 
 
-def _check_invariants(cluster: _Journals, order: Any) -> tuple[str, str | None, bool]:
+def _check_invariants(cluster: _Journals, order: Any) -> tuple[str, str | None, bool | None]:
     """Check a spec's invariants on the global states of a real run, in which messages and nodes may be lost.
 
-    Returns the report, the name of a violated invariant, and whether the check reached a verdict.
+    Returns the report, the name of a violated invariant, and whether the check reached a verdict; None if it did not begin.
     """
     from checker.cli.cluster_specs import format_violation
     from checker.library.node_specs import list_assumptions
@@ -118,7 +131,7 @@ def _check_invariants(cluster: _Journals, order: Any) -> tuple[str, str | None, 
     if not (invariants := invariants_of(model)):
         return "the spec has no invariants", None, True
     if len(cluster.logs) < len(cluster.parts.names) or not order:
-        return "invariants were not checked, which needs steps from the journals of all nodes", None, False
+        return "invariants were not checked, which needs steps from the journals of all nodes", None, None
     check = check_invariants(
         with_faults(model, lossy=True, crashes=True), order, cluster.digest, first_world(model)
     )
@@ -127,13 +140,13 @@ def _check_invariants(cluster: _Journals, order: Any) -> tuple[str, str | None, 
         return "\n".join([format_violation(check), *notes]), check.violated, True
     names, states = ", ".join(invariants), f"{check.states:,} global states"
     if check.stopped and not check.states:
-        return f"invariants were not checked: {escape(check.stopped)}", None, False
+        return f"invariants were not checked: {escape(check.stopped)}", None, None
     if check.stopped:
         return f"invariants were checked only in the first {states}: {escape(check.stopped)}", None, False
     return f"{names} held in {states}", None, True
 
 
-def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
+def _read(journals: Sequence[Path], spec: type[Any] | None, *, lifts_bounds: bool = False) -> _Journals:
     """Read the journals of one cluster, checking that its protocol matches `spec`."""
     from checker.lang import NodeProtocol
     from impl.cluster.settings import SpecSettings, Timing
@@ -166,6 +179,7 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
             "",
             heading.version,
             spec=SpecSettings("", heading.constants),
+            lifts_bounds=lifts_bounds,
         )
         if heading.service == SPEC:
             if spec is None or not issubclass(spec, NodeProtocol):

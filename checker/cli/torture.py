@@ -197,7 +197,7 @@ class _RunChecks:
             spec, problem = load_spec(self._folder), "the journals violate the spec"
         text, code = explain([*self._run.journals], spec)
         self._journal_summary = text.partition("\n")[0]
-        self.report(text, code, problem)
+        self.report(text, code, "no invariant could be checked" if code == 3 else problem)
 
     def check_wipes(self) -> None:
         """Check that some node lost its disk, and that its peers refused each one that did."""

@@ -219,9 +219,9 @@ def _validate_journals(
     if report.failure is not None:
         code, evidence, details = 1, report.failure, [report.text]
     else:
-        code = 0
+        code = report.exit_code
         evidence, *details = report.text.splitlines()  # a summary, then any gaps in the journals
-        if strict and report.is_partial:
+        if strict and report.is_partial and not code:
             code, evidence = 3, f"{evidence}; --strict requires a complete check"
     return "\n".join([*details, format_verdict_line(code, evidence), ""]), code
 

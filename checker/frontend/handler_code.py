@@ -51,6 +51,11 @@ class Statement:
         node = self.node
         return self.function.__code__.co_filename, node.lineno, node.col_offset, node.end_col_offset
 
+    def list_thresholds(self) -> list[str]:
+        """Return the constants that its guards read."""
+        read = (x.attr for test, _ in self.guards for x in source.nodes_in(test, ast.Attribute))
+        return [name for name in read if name in self.constants]
+
     def is_ruled_out(self, constants: dict[str, Any]) -> bool:
         """True if the constants alone make some guard fail."""
         code = self.function.__code__

@@ -1,4 +1,6 @@
-"""Finds code that could go past the methods of a tracked container (`checker.lang.tracked`), or test its class."""
+"""Finds code that could go past the methods of a tracked container (`checker.lang.tracked`), test its class, or read
+a node's field unnoticed.
+"""
 
 import ast
 import inspect
@@ -32,6 +34,10 @@ def find_bypass(classes: Iterable[type[Any]]) -> str | None:
 def _is_bypass(node: ast.AST) -> bool:
     match node:
         case ast.alias("heapq") | ast.ImportFrom("heapq"):
+            return True
+        case ast.Name("vars") | ast.Attribute(
+            _, "__dict__" | "__getstate__" | "__reduce__" | "__reduce_ex__"
+        ):
             return True
         case ast.Attribute(ast.Name("list" | "dict" | "set"), method):  # as in `list.append(items, item)`
             return method != "fromkeys"

@@ -57,6 +57,7 @@ from checker.lang.node_class import (
     on_message,
     on_request,
     on_timer,
+    on_upgrade,
 )
 from checker.lang.node_system import System, SystemState
 from checker.lang.processes import Service, any_order, choose, step
@@ -181,6 +182,7 @@ __all__ = [
     "on_message",
     "on_request",
     "on_timer",
+    "on_upgrade",
     "one_of",
     "process",
     "refines",

@@ -43,6 +43,9 @@ HANDLES = "__quorate_handles__"
 SECONDS = "__quorate_seconds__"
 """The attribute in which `on_timer` records the range of a timer's real period."""
 
+UPGRADES = "__quorate_upgrades__"
+"""The attribute that marks an `@on_upgrade` method."""
+
 STATE = "__quorate_state__"
 """The attribute of a running node's class that holds the class of its stored state."""
 
@@ -117,6 +120,33 @@ def on_timer(method: Any = None, *, seconds: Any = None) -> Any:
             )
         vars(handler)[SECONDS] = limits
     return handler
+
+
+def on_upgrade[F: Callable[..., None]](method: F) -> F:
+    """Mark a method that converts the database of an earlier version. A node runs it once, before `start`.
+
+    Each parameter names a durable field of that version, and has its old type. The method assigns the new fields.
+    """
+    vars(method)[UPGRADES] = True
+    return method
+
+
+def list_upgrades(cls: type[Any]) -> dict[str, dict[str, Any]]:
+    """Map the name of each `@on_upgrade` method of a node class to the types of its parameters."""
+    methods = {
+        name: x
+        for base in cls.__mro__[::-1]
+        for name, x in vars(base).items()
+        if isfunction(x) and UPGRADES in vars(x)
+    }
+    upgrades = {}
+    for name, method in methods.items():
+        hints, parameters = readable_hints(method), [*signature(method).parameters][1:]
+        if untyped := [each for each in parameters if each not in hints]:
+            what = f"the parameter `{untyped[0]}` of `{name}` has no type"
+            raise node_error(what, "Give it the type that the old field had.", source.at_function(method))
+        upgrades[name] = {each: hints[each] for each in parameters}
+    return upgrades
 
 
 class _OnlyInHandlers:

@@ -27,7 +27,7 @@ from attrs import field, frozen
 from checker.lang import records, source
 from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED, SMALLEST_INT, Between, MaxLen, Size
 from checker.lang.cluster import Cluster
-from checker.lang.hints import durability, field_hints, members, type_arguments
+from checker.lang.hints import durability, field_hints, members, strip_annotated, type_arguments
 from checker.lang.introspection import own_annotations, set_annotations
 from checker.lang.mentions import list_mentions
 from checker.lang.model import initial, lemma, one_of, subset_of
@@ -42,6 +42,7 @@ from checker.lang.node_class import (
     handled_hints,
     handled_types,
     handlers_of,
+    list_upgrades,
     node_error,
     replies_of,
     reply_hints,
@@ -65,13 +66,20 @@ class Part:
 
     The two differ if a tool changes the code, or adds to the state. `lost` maps a durable field to a condition on the
     model under which a crash resets it anyway. If the nodes `may_be_mixed` with another version, a message
-    without a handler can arrive, and is an error.
+    without a handler can arrive, and is dropped. The state keeps some fields of that `code` under `aliases`. With an
+    `upgrade`, a later class and its method, each step also sets that class's fields to what the method would build.
     """
 
     state: type[BaseNode]
     code: type[BaseNode]
     lost: Mapping[str, str] = field(factory=dict)
     may_be_mixed: bool = False
+    aliases: Mapping[str, str] = field(factory=dict)
+    upgrade: tuple[type[BaseNode], str] | None = None
+
+    def locate(self, name: str) -> str:
+        """Return the field of the state that holds a field of the code."""
+        return self.aliases.get(name, name)
 
 
 def parts_of(cls: type[Any]) -> Sequence[Part]:
@@ -101,6 +109,25 @@ def fixed_fields(cls: type[BaseNode]) -> dict[str, str]:
     hints = field_hints(cls).items()
     fixed = {name: "order" for name, hint in hints if IS_ORDERING in getattr(hint, "__metadata__", ())}
     return fixed | ({ROLES: "roles"} if issubclass(cls, Role) else {})
+
+
+def has_same_storage(old: type[BaseNode], new: type[BaseNode], name: str) -> bool:
+    """True if a field is durable in two versions, and has the same first value and the same type, apart from bounds."""
+    return (
+        all(durability(cls).get(name) for cls in (old, new))
+        and strip_bounds(field_hints(old)[name]) == strip_bounds(field_hints(new)[name])
+        and repr(default_of(old, name)) == repr(default_of(new, name))
+    )
+
+
+def strip_bounds(hint: Any) -> Any:
+    """Return something that is equal for two types which differ at most in their annotations."""
+    bare = strip_annotated(hint)
+    return get_origin(bare) or bare, *map(strip_bounds, get_args(bare))
+
+
+def _read_field(value: str, hint: Any) -> str:
+    return f"copy_value({value})" if is_mutable_hint(hint) else value
 
 
 _serial = itertools.count(1)
@@ -284,27 +311,43 @@ class _Generator:
         def body(index: int, part: Part) -> Iterator[str]:
             calls = ["running.start()"] if kind is None else list(self._calls(part.code, kind))
             fields = field_hints(part.code)
-            values = {
-                name: f"copy_value(node.{name})" if is_mutable_hint(hint) else f"node.{name}"
-                for name, hint in fields.items()
-            }
+            values = {name: _read_field(f"node.{part.locate(name)}", hint) for name, hint in fields.items()}
             values |= {name: f"self.{name}" for name in part.code.__quorate_constants__}
-            stored = {name: f"running.{name}" for name in fields if name not in fixed_fields(part.code)}
+            stored = {part.locate(x): f"running.{x}" for x in fields if x not in fixed_fields(part.code)}
             yield "nodes = self.every(NodeId)"
             yield f"running = Running{index}(me=me, nodes=nodes, peers=nodes - {{me}}, _effects=[], {_keywords(values)})"
             if kind == "message":  # a sender checks that its own version has a handler
                 is_handled = self._is_instance("message", handled_types(part.code, "message"))
                 if part.may_be_mixed:
-                    yield from _guarded(f"not {is_handled}", ["return None"])
+                    yield from _guarded(f"not {is_handled}", ["return node, ()"])
             if kind == "timer" and part.code.__quorate_countdowns__:
                 yield "running._set_countdown(timer, None)"
             yield from calls
             yield f"after = evolve(node, {_keywords(stored)})"
+            yield from self._preview_upgrade(index, part) if part.upgrade else ()
             if kind == "request":
                 yield from _guarded("after == node and not running._effects", ["return None"])
             yield "return after, tuple(running._effects)"
 
         return self._dispatch(f"def {name}(self, me, node{parameters}):", body)
+
+    def _preview_upgrade(self, index: int, part: Part) -> Iterator[str]:
+        """Yield the lines that convert `after`, so that the properties of the new version can read an old node."""
+        assert part.upgrade is not None
+        new, method = Part(part.state, part.upgrade[0]), part.upgrade[1]
+        self._scope[f"Upgrading{index}"] = self._running_class(new)
+        fixed, hints = fixed_fields(new.code), field_hints(new.code)
+        taken = list_upgrades(new.code)[method]
+        values = {name: _read_field(f"first.{name}", hint) for name, hint in hints.items()}
+        kept = (x for x in hints if x in part.aliases and has_same_storage(part.code, new.code, x))
+        values |= {name: _read_field(f"after.{part.locate(name)}", hints[name]) for name in kept}
+        values |= {name: f"self.{name}" for name in new.code.__quorate_constants__}
+        old = {name: _read_field(f"after.{part.locate(name)}", hint) for name, hint in taken.items()}
+        built = [x for x, is_kept in durability(new.code).items() if is_kept and x not in fixed]
+        yield f"first = {self._first_state(index, new, {name: f'node.{name}' for name in fixed})}"
+        yield f"upgrading = Upgrading{index}(me=me, nodes=nodes, peers=nodes - {{me}}, _effects=[], {_keywords(values)})"
+        yield f"upgrading.{method}({_keywords(old)})"
+        yield f"after = evolve(after, {_keywords({name: f'upgrading.{name}' for name in built})})"
 
     def _calls(self, code: type[BaseNode], kind: EventKind) -> Iterator[str]:
         """Yield a branch for each event, which calls the handlers that take it."""
@@ -356,18 +399,20 @@ class _Generator:
             default = default_of(part.code, name)
             if isinstance(default, Each):
                 keys = self._name(get_args(hint.__origin__)[0])
-                values[name] = (
+                values[part.locate(name)] = (
                     f"{{key: copy_value({self._name(default.value)}) for key in self.every({keys})}}"
                 )
             elif default is not NO_DEFAULT and (
-                default != default_of(part.state, name) or (default and is_mutable_value(default))
+                default != default_of(part.state, part.locate(name))
+                or (default and is_mutable_value(default))
             ):
-                values[name] = f"copy_value({self._name(default)})"
+                values[part.locate(name)] = f"copy_value({self._name(default)})"
         return f"State{index}({_keywords(values)})"
 
     def _recover(self, index: int, part: Part) -> Iterator[str]:
         yield f"first = {self._first_state(index, part, {name: f'node.{name}' for name in fixed_fields(part.state)})}"
-        values = {name: f"first.{name}" for name, is_kept in durability(part.code).items() if not is_kept}
+        volatile = (part.locate(name) for name, is_kept in durability(part.code).items() if not is_kept)
+        values = {name: f"first.{name}" for name in volatile}
         values |= {name: f"first.{name} if {test} else node.{name}" for name, test in part.lost.items()}
         yield f"return evolve(node, {_keywords(values)})"
 

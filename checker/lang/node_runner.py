@@ -7,7 +7,7 @@ at a time, so entries are shared, the earlier state stays as it was, and no two 
 `tests/lang/test_node_runner.py` compares the states and effects with those of the generated handlers.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, partial
 from itertools import chain
 from operator import methodcaller
@@ -170,6 +170,26 @@ class Runner:
                 running.cancel_timer(node, name)
 
         return {method.__name__: method for method in (send, multicast, reply, set_timer, cancel_timer)}
+
+    def watch(self, names: Iterable[str]) -> set[str]:
+        """Return a set to which each of these fields is added whenever a handler reads it."""
+        read = set[str]()
+
+        def get(name: str, node: Any) -> Any:
+            read.add(name)
+            return node.__dict__[name]
+
+        def put(name: str, node: Any, value: Any) -> None:
+            read.add(name)
+            node.__dict__[name] = value
+
+        for name in names:
+            setattr(type(self._node), name, property(partial(get, name), partial(put, name)))
+        return read
+
+    def upgrade(self, state: Any, method: str, old: Mapping[str, Any]) -> Step:
+        """Run an `@on_upgrade` method on the old values of the fields that it takes."""
+        return self._run(state, [(partial(getattr(self._node, method), **old), False)])
 
     def start(self, state: Any) -> Step:
         """Boot, or restart after a crash."""

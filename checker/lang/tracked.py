@@ -1,8 +1,7 @@
 """Lists, dicts and sets that record where a handler may have changed them, so that a step costs what it touches.
 
-Invariant: a tracked container equals its `base`, except at the keys in `touched` and, for a list, from `start` on. An item
-that is itself mutable can change without its container's knowledge. A deep container therefore counts every item that it
-hands out as touched.
+Invariant: a tracked container equals its `base`, except at the keys in `touched` and, for a list, from `start` on. Its items
+must be immutable, since any other could change without the container's knowledge.
 
 Some code goes past the methods of a subclass, as `heapq` does. `checker.frontend.tracking_bypass` looks for it, and
 such a node class gets Python's own containers.
@@ -45,7 +44,7 @@ def _before(record: Callable[[Any], None], method: Callable[..., Any]) -> Any:
 
 
 def _touch_all(container: Any) -> None:
-    container.touched.update(range(len(container)) if isinstance(container, list) else container)
+    container.touched.update(container)
 
 
 def _shift_all(items: TrackedList) -> None:
@@ -102,24 +101,6 @@ class TrackedList(Tracked, list[Any]):
     clear, __imul__ = _before(_shift_all, list.clear), _before(_shift_all, list.__imul__)
 
 
-class DeepList(TrackedList):
-    """A list of mutable items."""
-
-    __slots__ = ()
-
-    def __getitem__(self, index: Any) -> Any:
-        self.touched.update(self._locate(index))
-        return super().__getitem__(index)
-
-    def __radd__(self, other: Any) -> Any:
-        _touch_all(self)
-        return NotImplemented  # the other list adds this one, and reads the items directly
-
-    __iter__, __reversed__ = _before(_touch_all, list.__iter__), _before(_touch_all, list.__reversed__)
-    __add__, copy = _before(_touch_all, list.__add__), _before(_touch_all, list.copy)
-    __mul__ = __rmul__ = _before(_touch_all, list.__mul__)
-
-
 class TrackedDict(Tracked, dict[Any, Any]):
     """A dict. A key in `removed` has lost its position, even if it was added again."""
 
@@ -173,28 +154,6 @@ class TrackedDict(Tracked, dict[Any, Any]):
         super().clear()
 
 
-class DeepDict(TrackedDict):
-    """A dict of mutable values."""
-
-    __slots__ = ()
-
-    def __getitem__(self, key: Any) -> Any:
-        self.touched.add(key)
-        return super().__getitem__(key)
-
-    def get(self, key: Any, default: Any = None, /) -> Any:
-        """See `dict`."""
-        self.touched.add(key)
-        return super().get(key, default)
-
-    def __iter__(self) -> Any:
-        """With this override, `{**table}` and `dict(table)` read each value through `__getitem__`."""
-        return super().__iter__()
-
-    values, items = _before(_touch_all, dict.values), _before(_touch_all, dict.items)
-    copy = _before(_touch_all, dict.copy)
-
-
 def _touching_member(method: Callable[..., Any]) -> Any:
     def call(self: Any, member: Any, /) -> None:
         method(self, member)
@@ -235,11 +194,7 @@ class TrackedSet(Tracked, set[Any]):
     clear, __iand__ = _before(_touch_all, set.clear), _before(_touch_all, set.__iand__)
 
 
-TRACKED: dict[type[Any], tuple[type[Tracked], type[Tracked]]] = {
-    list: (TrackedList, DeepList),
-    dict: (TrackedDict, DeepDict),
-    set: (TrackedSet, TrackedSet),
-}
-"""The tracked classes for each container: one for immutable items, and one for mutable items."""
+TRACKED: dict[type[Any], type[Tracked]] = {list: TrackedList, dict: TrackedDict, set: TrackedSet}
+"""The tracked class for each container."""
 
-present_as({cls: base for base, classes in TRACKED.items() for cls in classes})
+present_as({cls: base for base, cls in TRACKED.items()})

@@ -7,8 +7,11 @@ from itertools import product
 from pathlib import Path
 from typing import Any
 
+from checker.frontend.bytecode import names_in
 from checker.frontend.checks.node_protocols import check_node_protocol, check_types
+from checker.frontend.classes import functions_in, user_classes
 from checker.frontend.marks import marked_methods
+from checker.frontend.search_bounds import list_search_bounds
 from checker.frontend.tracking_bypass import find_bypass
 from checker.lang import Cluster, NodeProtocol, Sort, source
 from checker.lang.bounds import SizeOf
@@ -121,6 +124,20 @@ def has_own_initial_states(cls: type[Any]) -> bool:
 def find_tracking_obstacle(protocol: Any) -> str | None:
     """Return why a running node must compare all its containers after each step, or None if it can track them."""
     return find_bypass(part.code for part in parts_of(type(protocol)))
+
+
+def list_rule_constants(protocol: Any) -> set[str]:
+    """Return the constants that may affect what a node does, unlike those that only limit a search."""
+    cls, parts = type(protocol), parts_of(type(protocol))
+    read = {name for part in parts for name in part.code.__quorate_constants__}
+    if not parts:
+        read = {
+            x
+            for owner in user_classes(cls)
+            for _, method in functions_in(owner)
+            for x in names_in(method.__code__)
+        }
+    return {"nodes", *read} - {*list_search_bounds(cls)}
 
 
 def list_assumptions(protocol: Any) -> list[str]:

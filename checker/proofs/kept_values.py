@@ -9,10 +9,10 @@ equality. Their number remains a bound, which the result shows.
 from collections.abc import Iterator
 
 from checker.checking.opaque_strings import list_inspections
-from checker.checking.plan.larger_instances import list_search_bounds
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place
 from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.search_bounds import list_search_bounds
 from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, is_sampled, may_send_negatives
 from checker.lang.cluster import Cluster
 from checker.result.diagnostics import Diagnostic, WarningCode

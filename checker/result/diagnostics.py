@@ -44,6 +44,7 @@ class WarningCode(Enum):
     LOOP_BEYOND_BOUND = "loop-beyond-bound"
     POSSIBLE_LOOP_BEYOND_BOUND = "possible-loop-beyond-bound"
     HIDDEN_DEADLOCK = "hidden-deadlock"
+    STRAY_REPLY = "stray-reply"
     ORDER_DEPENDENT_CHOICE = "order-dependent-choice"
     SUSPICIOUS_CODE = "suspicious-code"
     SUSPICIOUS_DECLARATION = "suspicious-declaration"

@@ -70,7 +70,7 @@ def send_request(client: Client, types: Types, request: Any) -> Any:
             ) from error
     if types.reply is Never:
         return None
-    why = "its reply may be meant for another client" if "ambiguous" in answer else "no reply came in time"
+    why = "its reply may be meant for another client" if answer.get("ambiguous") else "no reply came in time"
     raise StoreUnavailable(f"the outcome is unknown: a node has accepted the request, but {why}")
 
 

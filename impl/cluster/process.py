@@ -29,6 +29,7 @@ from impl.cluster.renewal import Renewal
 from impl.cluster.schema_guard import SchemaGuard, check_database
 from impl.cluster.settings import Settings
 from impl.cluster.supervisor import notify
+from impl.countdowns import DEFAULT_TICK_S, find_countdowns
 from impl.gc_tuning import SHORT_PAUSES
 from impl.host import Host
 from impl.http.server import Server, create_server
@@ -104,7 +105,9 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     # Write the pid only after locking the disk: another process might be running this node.
     write_atomically(folder / name / PID, f"{os.getpid()}\n")
     lineage.record_lineage(folder / name, cluster)
-    if parts.schema:
+    if parts.evolution:
+        parts.evolution.adopt(disk, log)
+    elif parts.schema:
         check_database(disk, parts.schema, parts.earlier_schema)
 
     def send(to: str, instance: str, message: Any) -> None:
@@ -128,7 +131,8 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     )
     guard: Guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
     if parts.schema:
-        guard = SchemaGuard(guard, parts.schema, label, parts.earlier_schema)
+        tick = (cluster.tick or DEFAULT_TICK_S) if find_countdowns(parts.node) else None
+        guard = SchemaGuard(guard, parts.schema, label, parts.earlier_schema, parts.evolution, tick)
     links = await open_links(cluster, label, parts, host, security, guard, log)
 
     with explain_bind_errors(name, "clients", addresses.clients):
@@ -165,6 +169,8 @@ async def open_links(
     links = Links(label, peers, security, parts.codec, parts.message, host, log, guard, parts.downgrade)
     links.is_ordered, links.on_disconnect = parts.schema is not None, host.note_peer_lost
     links.is_redundant = parts.is_redundant
+    if isinstance(guard, SchemaGuard):
+        links.translate = guard.translate
     parts.service.released, host.peers_below = links.released, links.peers_below
     with explain_bind_errors(name, "peers", address):
         await links.open(address)
@@ -250,6 +256,8 @@ async def announce_ready(links: Links, folder: Path, host: Host) -> None:
 
     If the peers have refused the node, write the reason to the `refused` file.
     """
+    while not host.metrics.turns:
+        await asyncio.sleep(0.01)
     deadline = time.monotonic() + PEER_WAIT_S
     while links.missing() and not host.halted and time.monotonic() < deadline:
         await asyncio.sleep(0.01)

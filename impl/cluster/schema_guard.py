@@ -1,13 +1,16 @@
 """Refuses a database or a peer whose types or constants differ from this node's (`impl.schema`)."""
 
 from collections.abc import Collection, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from impl.codec import Codec, Malformed, unpack_plain
 from impl.network.peers import Guard
 from impl.schema import Schema, find_difference
 from impl.storage import archive
 from impl.storage.disk import DiskError, SQLiteDisk
+
+if TYPE_CHECKING:
+    from impl.services.generic.evolution import Evolution
 
 KEY = "schema"
 """The key of the schema, both in the database and in an introduction."""
@@ -41,8 +44,18 @@ def check_database(disk: SQLiteDisk, schema: Schema, earlier: Schema | None = No
 class SchemaGuard:
     """A `Guard` that compares schemas before it passes an introduction to another guard."""
 
-    def __init__(self, inner: Guard, schema: Schema, me: str, earlier: Schema | None = None) -> None:
-        """`earlier` is the schema of the same service before an upgrade."""
+    def __init__(
+        self,
+        inner: Guard,
+        schema: Schema,
+        me: str,
+        earlier: Schema | None = None,
+        evolution: Evolution | None = None,
+        tick: float | None = None,
+    ) -> None:
+        """`earlier` is the schema of the same service before an upgrade. `tick` is given if any timer has a duration."""
+        self._evolution, self._tick = evolution, tick
+        self._peers: dict[str, dict[str, str]] = {}  # the facts of those that were admitted
         self._earlier = earlier
         self._inner = inner
         self._facts = schema.shared
@@ -51,7 +64,9 @@ class SchemaGuard:
 
     def introduction(self, nodes: Collection[str]) -> bytes:
         """Return the other guard's introduction, with the schema added."""
-        return CODEC.pack({**unpack_plain(self._inner.introduction(nodes)), KEY: self._facts}, Any)
+        return CODEC.pack(
+            {**unpack_plain(self._inner.introduction(nodes)), KEY: self._facts, "tick": self._tick}, Any
+        )
 
     async def meet(self, name: str, introduction: bytes) -> bool:
         """Check a peer's introduction. Returns True if it contained anything new.
@@ -61,7 +76,13 @@ class SchemaGuard:
         """
         data = unpack_plain(introduction)
         facts = CODEC.value(data.get(KEY, {}) if isinstance(data, dict) else {}, FACTS)
-        if difference := find_difference(facts, self._facts, f"on {name}", f"on {self._me}"):
+        here, there, tick = f"on {self._me}", f"on {name}", data.get("tick") if facts else None
+        difference = find_difference(facts, self._facts, there, here)
+        if difference and self._evolution:
+            difference = self._evolution.compare_peer(facts, here, there)
+        if tick and self._tick and tick != self._tick:
+            difference = f"`tick` is {tick} {there}, but {self._tick} {here}"
+        if difference:
             if self._earlier and facts == self._earlier.shared:
                 key, reason = "outdated", f"runs an earlier version than {self._me}: upgrade it too"
             else:
@@ -69,7 +90,12 @@ class SchemaGuard:
             self._mismatches[name] = key, reason
             raise Malformed(f"{name} {reason}")
         self._mismatches.pop(name, None)
+        self._peers[name] = facts
         return await self._inner.meet(name, introduction)
+
+    def translate(self, name: str, frame: bytes) -> bytes | None:
+        """Return a peer's message as this node's version of the spec encodes it, or None to drop it."""
+        return self._evolution.translate(self._peers[name], frame) if self._evolution else frame
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
         """Return the other guard's status, and under `mismatched` or `outdated` the peers that have another schema."""

@@ -43,6 +43,13 @@ def majority_warning(rows: Sequence[Mapping[str, Any]]) -> list[str]:
     return [f"{count} of {len(rows)} nodes {'answers' if count == 1 else 'answer'}, which is not a majority"]
 
 
+def is_degraded(rows: Sequence[Mapping[str, Any]]) -> bool:
+    """True if a node does not answer, or refuses itself or a peer."""
+    return any(
+        row["role"] == SILENT or any(map(row.get, ("refused", "mismatched", "outdated"))) for row in rows
+    )
+
+
 def latest_leader(rows: Sequence[Mapping[str, Any]]) -> str | None:
     """Return the leader with the highest term in these status rows, or None."""
     leaders = [row for row in rows if row["role"] == "leader"]

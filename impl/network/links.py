@@ -101,6 +101,7 @@ class Links:
         self._greeted: dict[str, asyncio.StreamWriter] = {}  # the last connection that each peer has opened
         self.is_ordered = False  # True to drop messages that would otherwise arrive out of order
         self.is_redundant: Callable[[Any, Any], bool] = lambda message, large: False  # as in `Assembly`
+        self.translate: Callable[[str, bytes], bytes | None] = lambda name, frame: frame  # None drops it
         self.on_disconnect: Callable[[], None] = lambda: None
         self.roster: Roster | None = None
         self.removed = asyncio.Event()  # this node was removed
@@ -339,6 +340,7 @@ class Links:
                 released=introduction is None,
                 is_stale=lambda: self.is_ordered and self._greeted[name] is not writer,
                 is_redundant=partial(self._is_covered, name),
+                translate=partial(self.translate, name),
             )
         finally:
             stable_timer.cancel()

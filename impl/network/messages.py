@@ -65,6 +65,7 @@ class Inbox:
         released: bool,
         is_stale: Callable[[], bool],
         is_redundant: Callable[[Any], bool],
+        translate: Callable[[bytes], bytes | None],
     ) -> None:
         """Deliver a peer's messages until its connection closes or is stale.
 
@@ -79,7 +80,11 @@ class Inbox:
             if frame_type is FrameType.INTRODUCTION:
                 await self._meet(name, frame)
                 continue
-            instance, message = await self._decode(frame)
+            if is_stale():  # the peer may have another version by now
+                return
+            if (translated := translate(frame)) is None:
+                continue
+            instance, message = await self._decode(translated)
             if not INSTANCE.fullmatch(instance):
                 raise Malformed(f"{instance!r:.40} is not a valid instance name")
             if is_stale():

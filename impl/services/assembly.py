@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from attrs import Factory, frozen
 
@@ -22,6 +22,9 @@ from impl.schema import Schema
 from impl.storage.journal import COMPACTING, VERSION, JournalCodec, ProtocolTypes
 from impl.timers import Delays
 
+if TYPE_CHECKING:
+    from impl.services.generic.evolution import Evolution
+
 
 @frozen
 class NodeConfig:
@@ -39,6 +42,7 @@ class NodeConfig:
     spec: SpecSettings = Factory(SpecSettings)
     timers: Mapping[str, tuple[float, float]] = Factory(dict)
     tick: float | None = None  # in seconds
+    lifts_bounds: bool = True  # whether a spec runs without the limits of its `SearchBound` constants
 
     def members(self, sort: type[Sort]) -> dict[Sort, str]:
         """Map the members of a sort to the names of the initial nodes that they represent."""
@@ -88,6 +92,7 @@ class Assembly:
     schema: Schema | None = None
     # The schema before journal version `COMPACTING`, if it differed. A database that has it is still readable.
     earlier_schema: Schema | None = None
+    evolution: Evolution | None = None  # accepts other schemas, for a spec that its user may change
     # True if a message to or from a peer would only repeat a large one that this peer is still receiving. It is dropped.
     is_redundant: Callable[[Any, Any], bool] = lambda message, large: False
     idle_slowdown: float = 1  # stretches the timers of instances that no client uses (`impl.timers`)

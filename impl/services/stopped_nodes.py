@@ -125,6 +125,22 @@ def read_stopped(folders: Sequence[Path]) -> Recovered:
     )
 
 
+def read_stopped_spec(folders: Sequence[Path]) -> dict[str, Records | None] | None:
+    """Return the records of each node of a cluster that runs a spec; None for any other cluster. Raises CallError."""
+    if not (folders[0] / BORN).exists() or (origin := _read_origin(folders[0]))[0] != SPEC:
+        return None
+    nodes, clusters = dict[str, Records | None].fromkeys(origin[1]), set[str]()
+    for folder in folders:
+        with _open_copy(folder) as files:
+            if problem := find_integrity_problem(files, UNKNOWN_OWNER):
+                raise _unreadable_error(folder, str(problem))
+            owner = inspect_database(files).owner or UNKNOWN_OWNER
+            nodes[owner.node], clusters = _read_records(folder, files), clusters | {owner.cluster}
+        if len(clusters) > 1:
+            raise _unreadable_error(folder, f"it belongs to another cluster than `{folders[0]}`")
+    return nodes
+
+
 def _select_best(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recovered:
     """Apply the log that is the most up to date, as compared in elections: by its last term, then by its length."""
 
@@ -179,9 +195,15 @@ def read(folder: Path) -> StoppedNode:
     Raises:
         CallError: if the node is running or its data is corrupt.
     """
+    with _open_copy(folder) as files:
+        return _read(folder, files)
+
+
+@contextmanager
+def _open_copy(folder: Path) -> Iterator[Files]:
     try:
         with _lock_folder(folder), tempfile.TemporaryDirectory(prefix="quorate-") as copy:
-            return _read(folder, _copy_database(folder, Path(copy)))
+            yield _copy_database(folder, Path(copy))
     except (OSError, sqlite3.Error) as error:
         path = Path(getattr(error, "filename", None) or folder)
         raise _unreadable_error(folder, explain_file_error(error, path)) from error

@@ -16,11 +16,15 @@ from checker.lang import Between, NodeProtocol, Request
 from checker.lang.consistency import list_consistency_models
 from checker.lang.goals import find_id_field
 from checker.lang.hints import all_type_arguments, field_hints
+from checker.lang.node_handlers import list_running_classes
+from checker.lang.node_steps import find_original
 from checker.lang.protocol import C, N, T
 from checker.lang.records import evolve
 from checker.lang.values import order
 from impl.countdowns import TimedNode
+from impl.monitoring.logs import null_log
 from impl.node import Input, Service
+from impl.services.generic.node import InPlaceNode, StepError
 from impl.services.generic.types import Types
 from impl.simulation.cluster import Cluster, Parts
 from impl.storage.archive import Archive
@@ -81,6 +85,13 @@ class ClientRequest:
     command: Any
 
 
+class _StrictNode(InPlaceNode):
+    """Takes steps as a real node does, but a step that fails ends the run."""
+
+    def _drop_step(self, input_: Input, error: StepError) -> None:
+        raise error.__cause__ or error
+
+
 class ProtocolSubject:
     """Simulates a protocol on its own, without a service on top.
 
@@ -98,7 +109,9 @@ class ProtocolSubject:
         self.nodes = self._members(kinds[N])
         self._timers = self._members(kinds[T])
         self._commands = self._members(kinds[C])
-        self._codec = Types(protocol, {}, {}).codec
+        self._types = Types(protocol, {}, {})
+        is_confined = "start" in vars(protocol)  # a step in place would go around the guard
+        self._is_in_place = bool(list_running_classes(type(find_original(protocol)))) and not is_confined
 
     def _members(self, kind: Any) -> list[Any]:
         """Return all values of a type in a deterministic order, or none if the protocol does not use the type."""
@@ -106,8 +119,12 @@ class ProtocolSubject:
 
     def parts(self, me: Any) -> Parts:
         """Build a node without a service."""
-        archive = Archive(self.protocol, me, self._codec, whole=True)
-        node = TimedNode(self.protocol, me, TICK_S)
+        archive = Archive(self.protocol, me, self._types.codec, whole=True)
+        node = (
+            _StrictNode(self._types, me, null_log, tick_s=TICK_S)
+            if self._is_in_place
+            else TimedNode(self.protocol, me, TICK_S)
+        )
         if me in self._seeds:
             node.states[""] = self._seeds[me]  # until the disk has a later state
         return Parts(node, Service(), archive)

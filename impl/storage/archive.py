@@ -98,6 +98,8 @@ class Archive:
         patched: dict[str, list[patches.Patch]] = {}
         for key in keys:
             _, _, name, *position = key.split("/")
+            if name not in self._fields:  # a later version of the spec has removed it
+                continue
             if isinstance(getattr(self._fresh, name), Table):
                 key_type, value_type = get_args(plain_type(self._fields[name]))
                 entry_key = self._codec.unpack(bytes.fromhex(position[0]), key_type)
@@ -250,6 +252,15 @@ class Archive:
             changes[f"{key}/{position:012}"] = self._codec.pack(item, item_hint)
         self._first_positions[field] = first + cut
         return changes
+
+
+def read_field(codec: Codec, records: Records, name: str, hint: Any) -> Any:
+    """Decode one field of a spec that runs a single instance. Returns `...` if it has no record."""
+    key = f"{PREFIX}/{name}"
+    parts = [records[each] for each in sorted(records) if each.startswith(f"{key}/")]
+    if key in records:
+        return patches.apply(codec, codec.unpack(records[key], hint), hint, [*map(unpack_plain, parts)])
+    return codec.value([*map(unpack_plain, parts)], hint) if parts else ...
 
 
 def latest_states(batch: Batch) -> dict[Instance, Any]:

@@ -4,7 +4,6 @@ import pytest
 
 from checker.api import prove
 from checker.lang import Model, Shared, Size, Sort, action, always, frozen, tolerates
-from checker.result.diagnostics import WarningCode
 from checker.result.result import Result
 
 

@@ -50,7 +50,7 @@ class Simulated:
     is_cut: bool
 
 
-def simulate_briefly(check: Check, free: Free) -> Result | None:
+def simulate_briefly(check: Check, free: Free, steps: int | None = None) -> Result | None:
     """Return a counterexample that the first few runs find. All else that they meet is left to the later stages."""
     with suppress(SpecError, CallError):
         selected = select_checkable(declare_written(check.model), check.options).properties
@@ -58,7 +58,7 @@ def simulate_briefly(check: Check, free: Free) -> Result | None:
             simulation = Simulation(
                 check.model, names, {}, check.options_for(names, (), label="simulation"), free
             )
-            return simulation.run(budgets.BRIEF_STEPS, ignores_errors=True)
+            return simulation.run(steps or budgets.BRIEF_STEPS, ignores_errors=True)
     return None
 
 

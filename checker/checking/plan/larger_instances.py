@@ -19,9 +19,10 @@ from checker.frontend.bounding import written_constants
 from checker.frontend.constants import constants_in, defaults_of
 from checker.frontend.reader import has_processes, written_types
 from checker.frontend.relaxed import relaxed_constants
+from checker.frontend.search_bounds import list_search_bounds
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
-from checker.lang.bounds import Between, BoundsSearch, SizeOf
+from checker.lang.bounds import Between, SizeOf
 from checker.lang.claims import Claim, find_claims, format_claim
 from checker.lang.errors import CallError, Errors, SpecError
 from checker.lang.hints import Place, field_hints, type_arguments
@@ -60,12 +61,6 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
         if larger is not None and (name in marked or _widens(types, larger)):
             bounds[name] = value
     return bounds
-
-
-def list_search_bounds(cls: type[Any]) -> list[str]:
-    """Return the constants that the class, or a base, has marked `SearchBound`."""
-    hints = (pair for base in cls.__mro__ if attrs.has(base) for pair in field_hints(base).items())
-    return [*{name: None for name, hint in hints if BoundsSearch() in getattr(hint, "__metadata__", ())}]
 
 
 def _widens(types: Sequence[FiniteType], larger: Model[Any]) -> bool:

@@ -5,7 +5,6 @@ model, in which a switch is turned, a node is alone, or the constants that the u
 does not mention rules nothing out, since code that handles it was meant to be checked.
 """
 
-import ast
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from enum import Enum
@@ -18,13 +17,7 @@ from attrs import NOTHING
 from checker.checking.accepted import is_accepted
 from checker.checking.novel_steps import list_novel_steps
 from checker.checking.plan import budgets
-from checker.checking.plan.larger_instances import (
-    declared_models,
-    list_free,
-    list_search_bounds,
-    list_sizes,
-    raise_bounds,
-)
+from checker.checking.plan.larger_instances import declared_models, list_free, list_sizes, raise_bounds
 from checker.checking.plan.recheck import Check, format_constants
 from checker.checking.plan.simulation import Simulation
 from checker.engine.declare import declare
@@ -33,6 +26,7 @@ from checker.frontend.classes import user_classes
 from checker.frontend.constants import defaults_of
 from checker.frontend.handler_code import Statement, group_unrun, list_statements, trace
 from checker.frontend.relaxed import relaxed_constants
+from checker.frontend.search_bounds import list_search_bounds
 from checker.lang import source
 from checker.lang.bounds import SMALLEST_INT
 from checker.lang.errors import QuorateError
@@ -83,9 +77,8 @@ def _warn(statement: Statement, faults: Larger = ()) -> Diagnostic:
     if faults:
         advice = f"It runs with {format_constants(faults)}. Declare that in the model, or else declare the default, to say that you assume it."
         return Diagnostic(WarningCode.FAULT_NOT_INJECTED, f"`{text}` never ran. {advice}", statement.at)
-    read = (x.attr for test, _ in statement.guards for x in source.nodes_in(test, ast.Attribute))
     threshold = next(
-        (f"give `{x}`" for x in read if x in statement.constants), "make that a `Constant`, and give it"
+        (f"give `{x}`" for x in statement.list_thresholds()), "make that a `Constant`, and give it"
     )
     advice = f"If it waits for a threshold, {threshold} a small value in the model. If it cannot run, mark it `# pragma: no cover`."
     return Diagnostic(WarningCode.CODE_NOT_RUN, f"`{text}` never ran. {advice}", statement.at)
@@ -147,6 +140,12 @@ def _make_system(check: Check, model: Model[Any]) -> ReferenceSystem:
     return ReferenceSystem(declare(model), poll=check.options_for((), ()).start_meter().poll)
 
 
+def list_written_constants(cls: type[Any]) -> set[str]:
+    """Return the constants that a spec declares itself, unlike those that it only inherits from the language."""
+    written = {name for x in user_classes(cls) if not is_generated_cluster(x) for name in own_annotations(x)}
+    return written | {name for part in parts_of(cls) for name in part.code.__quorate_constants__}
+
+
 def _list_variants(model: Model[Any], free: Free) -> Iterator[tuple[Larger, bool]]:
     """Yield changes of the constants, each with whether the user has chosen the values that it replaces."""
     cls, own, marks = type(model), constants_of(model), relaxed_constants(type(model))
@@ -158,8 +157,7 @@ def _list_variants(model: Model[Any], free: Free) -> Iterator[tuple[Larger, bool
             tuple((name, defaults[name]) for name in own if name in given and defaults[name] is not NOTHING),
             True,
         )
-    written = {name for x in user_classes(cls) if not is_generated_cluster(x) for name in own_annotations(x)}
-    written |= given | {name for part in parts_of(cls) for name in part.code.__quorate_constants__}
+    written = given | list_written_constants(cls)
     changes: list[tuple[str, Any]] = []
     for name, value in own.items():
         if name in marks:

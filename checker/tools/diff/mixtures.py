@@ -17,7 +17,16 @@ from checker.frontend.constants import names_of_constants
 from checker.frontend.equivalence.same_code import SameCode
 from checker.frontend.methods import Method, find_method, hands_model_on, methods_reached
 from checker.lang.hints import durability, field_hints, type_arguments
-from checker.lang.node_handlers import is_generated_cluster, parts_of
+from checker.lang.introspection import annotated_namespace
+from checker.lang.node_class import handled_types, list_upgrades, replies_of
+from checker.lang.node_handlers import (
+    Part,
+    fixed_fields,
+    has_same_storage,
+    is_generated_cluster,
+    parts_of,
+    strip_bounds,
+)
 from checker.lang.node_system import with_parts
 from checker.lang.protocol import HANDLERS, N, NodeProtocol
 from checker.lang.shared import default_of
@@ -63,28 +72,68 @@ def patched(old: type[Any], new: type[Any], names: Iterable[str]) -> type[Any]:
     )
 
 
-def with_old_methods(old: type[Any], new: type[Any]) -> type[Any] | None:
-    """Return the new model with the nodes' methods of the old one; None if a node could not read its old database.
+def with_common_state(old: type[Any], new: type[Any]) -> tuple[type[Any], type[Any]] | None:
+    """Return two versions of a model of node classes, as models with the same types and the properties of the new one.
 
-    A changed method makes a node class another class, although the versions store the same fields.
+    The common state has the new fields, and under `old_` those old ones that differ. Returns None if a new node would
+    refuse its old database, or if a class of message or reply has changed.
     """
     before, after = parts_of(old), parts_of(new)
     handlers = (find_method(model, name) for model in (old, new) for name in HANDLERS)
-    if any(
+    if len(before) != len(after) or any(
         method and not (method.is_of_language or is_generated_cluster(method.owner)) for method in handlers
     ):
         return None
-    if [*map(_describe_storage, before)] != [*map(_describe_storage, after)]:
+    parts = [part for pair in zip(before, after, strict=True) if (part := _adapt_old_part(*pair))]
+    if len(parts) < len(before):
         return None
-    return with_parts(
-        new, [evolve(part, code=was.code, may_be_mixed=True) for was, part in zip(before, after, strict=True)]
+    events = {
+        x
+        for part in (*before, *after)
+        for x in (*handled_types(part.code, "message"), *replies_of(part.code))
+    }
+    if len({each.__name__ for each in events}) < len(events):  # real nodes would take one for the other
+        return None
+    adapted = with_parts(new, parts)
+    if type_arguments(adapted, NodeProtocol) == type_arguments(new, NodeProtocol):
+        return adapted, new
+    pairs = zip(after, parts, strict=True)
+    return adapted, with_parts(
+        adapted, [evolve(own, state=was.state, may_be_mixed=True) for own, was in pairs]
     )
 
 
-def _describe_storage(part: Any) -> tuple[Any, ...]:
-    cls = part.state
-    first = {name: default_of(cls, name) for name, is_durable in durability(cls).items() if is_durable}
-    return field_hints(cls), repr(first), getattr(cls, "__quorate_count__", None)
+def _adapt_old_part(was: Part, part: Part) -> Part | None:
+    old, new = was.code, part.code
+    before, after, is_durable = field_hints(old), field_hints(new), durability(old)
+    pending = [name for name in list_upgrades(new) if name not in list_upgrades(old)]
+    taken = {each for name in pending for each in list_upgrades(new)[name]}
+    changed = {
+        x
+        for x in before
+        if is_durable.get(x) and durability(new).get(x) and not has_same_storage(old, new, x)
+    }
+    aliases = {
+        name: f"old_{name}"
+        for name, hint in before.items()
+        if name not in fixed_fields(old)
+        and (
+            strip_bounds(hint) != strip_bounds(after.get(name))
+            or (pending and (is_durable.get(name) or durability(new).get(name)))
+        )
+    }
+    if (
+        len(pending) > 1
+        or not changed <= taken <= aliases.keys()
+        or not aliases.keys().isdisjoint(old.__quorate_countdowns__.values())
+        or len({(*fixed_fields(cls), getattr(cls, "__quorate_count__", None)) for cls in (old, new)}) > 1
+    ):
+        return None
+    body = annotated_namespace({alias: before[name] for name, alias in aliases.items()})
+    body |= {alias: default_of(old, name) for name, alias in aliases.items()} | {"__module__": new.__module__}
+    state = type(part.state.__name__, (part.state,), body) if aliases else part.state
+    upgrade = (new, pending[0]) if pending else None
+    return evolve(part, state=state, code=old, may_be_mixed=True, aliases=aliases, upgrade=upgrade)
 
 
 def extra_constants(cls: type[Any], than: type[Any]) -> dict[str, tuple[Any, Any]]:

@@ -45,7 +45,7 @@ _UPGRADE = f"""
 def {UPGRADE}(self, w, node):
     if not w.nodes[node].{RUNS_OLD} or (node in w.down and not self.restarts):
         return None
-    begun = evolve(self.RECOVER(node, w.nodes[node]), {RUNS_OLD}=False)
+    begun = evolve(self.RECOVER(node, STORED), {RUNS_OLD}=False)
     stopped = evolve(w, nodes=w.nodes.set(node, begun), timers=w.timers.set(node, frozenset()))
     return self.after(self.up(stopped, node), node, self.start(node, begun))
 """
@@ -187,7 +187,10 @@ class _Upgrading(Versions):
         """Draft the action that upgrades a node."""
         recover = find_method(self.new, "recover")
         assert recover is not None
-        text = _UPGRADE.replace("RECOVER", self.name_of(self.new, recover))
+        stored = "w.nodes[node]"
+        if parts_of(self.old) and (old := find_method(self.old, "recover")):  # a field may have been volatile
+            stored = f"self.{self.name_of(self.old, old)}(node, {stored})"
+        text = _UPGRADE.replace("RECOVER", self.name_of(self.new, recover)).replace("STORED", stored)
         draft = self._draft_of(text, "node_restarts", self.new)
         setattr(draft.like, ROLE, Role("action", fault=True))
         return draft

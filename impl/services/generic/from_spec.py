@@ -3,11 +3,13 @@
 import shutil
 from collections.abc import Mapping, Sequence
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import Any, cast
 
 from attrs import evolve, frozen
 
+from checker.frontend.search_bounds import lift_search_bounds
 from checker.lang import Start
 from checker.lang.errors import CallError, QuorateError
 from checker.lang.node_handlers import parts_of
@@ -18,14 +20,16 @@ from checker.library.node_specs import (
     instantiate_protocol,
     require_cluster_size,
 )
+from checker.library.stray_replies import find_stray_replies
 from impl.cluster import settings
-from impl.cluster.node_config import identity_of
-from impl.cluster.schema_guard import check_database
+from impl.cluster.node_config import build_node_config, identity_of
 from impl.cluster.settings import Settings, SpecSettings, Timing
 from impl.countdowns import DEFAULT_TICK_S
-from impl.node import Batch, Step
+from impl.node import Batch, Changes, Step
 from impl.services.assembly import Assembly, NodeConfig
+from impl.services.generic.evolution import SCHEMA, Evolution
 from impl.services.generic.node import CheckedNode
+from impl.services.generic.service import ProtocolService
 from impl.services.generic.setup import assemble_protocol, timer_name
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
@@ -48,7 +52,14 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """
     spec = spec or load_protocol(config.folder, config.spec.name)
     protocol = instantiate_protocol(spec, config.spec.constants, len(config.nodes))
-    return assemble_protocol(protocol, config, concurrent=True)
+    lifted = lift_search_bounds(protocol)[0] if config.lifts_bounds else protocol
+    parts = assemble_protocol(lifted, config, concurrent=True)
+    service = cast(ProtocolService, parts.service)
+    service.find_stray_causes = partial(
+        find_stray_replies, lifted, partial(service.types.draw, service.types.command)
+    )
+    schema = service.types.schema(protocol)
+    return evolve(parts, schema=schema, evolution=Evolution(service.types, parts.node.me, schema))
 
 
 @frozen
@@ -58,11 +69,14 @@ class Plan:
     source: str  # as the user named it
     constants: tuple[str, ...]
     assembly: Assembly
+    checked: Any  # the protocol with the bounds of its model
 
-    def install(self, folder: Path, seeds: Mapping[Any, Any], cluster: Settings) -> None:
+    def install(
+        self, folder: Path, seeds: Mapping[Any, Any], cluster: Settings, *, records: Mapping[str, Changes]
+    ) -> None:
         """Copy the spec into a new cluster's folder, and add it and its timers to `cluster.toml`.
 
-        `seeds` are the states that nodes start in, if not those from `boot`.
+        `seeds` are the states that nodes start in, if not those from `boot`. Or they start with the `records` of an export.
         """
         name = self.source
         if is_path(name):
@@ -82,16 +96,26 @@ class Plan:
         }
         spec, tick = SpecSettings(name, self.constants), DEFAULT_TICK_S if timed else None
         settings.write(folder, evolve(cluster, spec=spec, timers=timers, tick=tick))
+        for node, own in records.items():
+            store_records(folder, node, own)
         for me, state in seeds.items():
-            self._store(folder, me, state)
+            archive = Archive(self.assembly.node.protocol, me, self.assembly.codec)
+            store_records(
+                folder,
+                self.assembly.names[me],
+                archive.changes(Batch([Step("", Start(), None, state, state, ())])),
+            )
 
-    def _store(self, folder: Path, me: Any, state: Any) -> None:
-        parts, name = self.assembly, self.assembly.names[me]
-        assert parts.schema is not None
-        batch = Batch([Step("", Start(), None, state, state, ())])
-        with closing(SQLiteDisk(folder / name, Owner(name, identity_of(folder)))) as disk:
-            check_database(disk, parts.schema)
-            disk.write(Archive(parts.node.protocol, me, parts.codec).changes(batch))
+
+def store_records(folder: Path, name: str, records: Changes) -> None:
+    """Write the first records of a node, which may come from another version of its spec."""
+    evolution = assemble(build_node_config(folder, settings.read(folder), name)).evolution
+    assert evolution is not None
+    with closing(SQLiteDisk(folder / name, Owner(name, identity_of(folder)))) as disk:
+        if SCHEMA not in records:
+            evolution.adopt(disk)
+        disk.write(records)
+        evolution.adopt(disk)
 
 
 def prepare(source: str, constants: Sequence[str], nodes: Sequence[str]) -> Plan:
@@ -116,4 +140,4 @@ def prepare(source: str, constants: Sequence[str], nodes: Sequence[str]) -> Plan
                 why=f"{type(error).__name__}: {error}",
                 instead="Fix `boot`, `start` or `recover`. `quorate check` explains mistakes in more detail.",
             ) from error
-    return Plan(source, tuple(constants), assembly)
+    return Plan(source, tuple(constants), assembly, instantiate_protocol(cls, constants, len(nodes)))

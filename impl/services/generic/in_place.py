@@ -1,7 +1,8 @@
 """Runs the steps of a node class in place, so that each costs what it touches and not the size of the state.
 
 The node holds its fields twice, and the two share everything that is immutable. Handlers change the *live* fields, whose
-containers record where (`checker.lang.tracked`). The *stored* fields still have the state before the step, so comparing
+containers of immutable items record where (`checker.lang.tracked`).
+The *stored* fields still have the state before the step, so comparing
 the two at those places gives a patch for each field. A step takes effect by applying its patches to the stored fields,
 just as a restart would. The live fields are then made equal to those again, which also undoes any aliasing. To drop a
 step, they are copied anew from the stored ones.
@@ -12,8 +13,8 @@ Some code takes time in proportion to the size of a field:
 
 - Building a new value, as in `self.log = self.log + [entry]`, or any change to a `tuple`, `frozenset` or
   `Map`.
-- Iterating over mutable items, or moving them, because each must then be compared.
-- Any step, if a `tuple` or `Map` holds mutable items, or if the spec uses `heapq`, an unbound method such as
+- Reading a field that has mutable items. Any of them may have changed, so the whole field is compared.
+- Any step, if the spec uses `heapq`, `vars`, an unbound method such as
   `list.append`, or a test such as `type(items) is list`. `init` warns about such a line.
 - Any step with `journal = true`.
 """
@@ -21,7 +22,7 @@ Some code takes time in proportion to the size of a field:
 from collections.abc import Callable, Mapping
 from functools import partial
 from itertools import islice
-from typing import Any, get_args
+from typing import Any, get_args, get_origin
 
 from checker.lang import Receive, Request, Timeout
 from checker.lang.node_runner import Step, create_in_place_runner
@@ -30,7 +31,7 @@ from checker.lang.plain import build, is_mutable_hint
 from checker.lang.thawed import class_of
 from checker.lang.tracked import TRACKED, Tracked, TrackedDict, TrackedList
 from checker.library.node_specs import find_tracking_obstacle
-from impl.codec import Codec, is_any_record
+from impl.codec import Codec, is_any_record, plain_type
 from impl.node import Event, FieldChange
 from impl.services.generic.types import Types
 from impl.storage import patches
@@ -48,6 +49,10 @@ class Shape:
     def __init__(self, codec: Codec, hint: Any) -> None:
         self.hint, self.is_mutable, self.convert = hint, is_mutable_hint(hint), find_converter(hint)
         self.has_exact_equality = patches.has_exact_equality(hint)
+        self.has_mutable_parts = self.is_mutable and (
+            get_origin(plain_type(hint)) not in TRACKED
+            or any(map(is_mutable_hint, get_args(plain_type(hint))))
+        )
         self._codec = codec
         self._parts: dict[type[Any], dict[str, Shape]] = {}
 
@@ -78,11 +83,15 @@ class InPlaceState:
         self._stored = {name: _copy(getattr(state, name), shape) for name, shape in self._shapes.items()}
         self._touched: list[str] = []  # the fields that the last step may have changed
         self._replaces = False  # set by the `_diff` methods if the current field has lost any content
+        # These fields can change without a record, but only in a step that reads them.
+        self._watched = {name for name, x in self._shapes.items() if self._tracks and x.has_mutable_parts}
+        self._read = self._runner.watch(self._watched)
         self.discard()
 
     def run(self, event: Event) -> list[Any]:
         """Run the handlers of an event on the live fields, and return their effects."""
         step: Step
+        self._read.clear()
         match event:
             case Receive():
                 step = self._runner.receive(self._live, event.sender, event.message)
@@ -99,7 +108,8 @@ class InPlaceState:
         """Return the changes of the last step, by field."""
         changes, stored, self._touched = {}, self._stored, []
         for name, new in vars(self._live).items():
-            if new is not stored[name] and not _is_untouched(new, stored[name]):
+            is_unread = name in self._watched and name not in self._read
+            if not (new is stored[name] or is_unread or _is_untouched(new, stored[name])):
                 self._touched.append(name)
                 self._replaces = False
                 patch = self._diff(stored[name], new, self._shapes[name], self._encoders[name])
@@ -214,12 +224,10 @@ class InPlaceState:
             return _copy(stored, shape, self._tracks)
         if isinstance(live, TrackedList):
             for index in [index for index in live.touched if index < live.start]:
-                list.__setitem__(live, index, self._refresh(live[index], stored[index], parts["item"]))
-            tail = slice(live.start, None)
-            list.__setitem__(live, tail, _copy_items(stored[tail], parts["item"], self._tracks))
+                list.__setitem__(live, index, stored[index])
+            list.__setitem__(live, slice(live.start, None), stored[live.start :])
         elif isinstance(live, TrackedDict):
-            for key in [key for key in live.touched if key in stored]:
-                dict.__setitem__(live, key, self._refresh(live[key], stored[key], parts["item"]))
+            dict.update(live, {key: stored[key] for key in live.touched if key in stored})
         live.reset(stored)
         return live
 
@@ -231,7 +239,7 @@ def _is_untouched(live: Any, stored: Any) -> bool:
 
 
 def _copy(value: Any, shape: Shape, tracks: bool = False) -> Any:
-    """Copy the mutable parts of a value. If it `tracks`, each container in the copy is based on its original."""
+    """Copy the mutable parts of a value. If it `tracks`, each container of immutable items is based on its original."""
     if not shape.is_mutable:
         return value
     cls = class_of(value)
@@ -240,17 +248,12 @@ def _copy(value: Any, shape: Shape, tracks: bool = False) -> Any:
         return copy_value(value)
     if cls not in TRACKED:
         return build(cls, {name: _copy(getattr(value, name), part, tracks) for name, part in parts.items()})
-    item, content = parts["item"], value
-    if cls is list:
-        content = _copy_items(value, item, tracks)
-    elif cls is dict and item.is_mutable:
-        content = {key: _copy(each, item, tracks) for key, each in value.items()}
+    if (item := parts["item"]).is_mutable:
+        return (
+            [_copy(x, item) for x in value] if cls is list else {k: _copy(x, item) for k, x in value.items()}
+        )
     if not tracks:
-        return cls(content)
-    container = TRACKED[cls][item.is_mutable](content)
+        return cls(value)
+    container = TRACKED[cls](value)
     container.reset(value)
     return container
-
-
-def _copy_items(items: list[Any], shape: Shape, tracks: bool) -> list[Any]:
-    return [_copy(item, shape, tracks) for item in items] if shape.is_mutable else items

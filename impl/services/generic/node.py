@@ -1,22 +1,23 @@
 """A node that survives mistakes in its protocol.
 
 Invariant: a step takes effect only if its handler returns, and its state and effects can be read back after
-encoding. Any other step is dropped whole and logged, like a lost message or a timer that never fires.
+encoding. Any other step is dropped whole and logged, like a lost message. Its timer is set again, as if it had not fired.
 """
 
 import traceback
+from collections.abc import Iterable
 from functools import partial
 from typing import Any
 
 from attrs import frozen
 
-from checker.lang import NodeProtocol, Request, Start, tracked
+from checker.lang import NodeProtocol, Request, SetTimer, Start, Timeout, tracked
 from checker.lang.errors import CallError
 from checker.lang.plain import build
 from impl.codec import Malformed
 from impl.countdowns import DEFAULT_TICK_S, TimedNode
 from impl.monitoring.logs import Log, RepeatFilter
-from impl.node import Batch, Event, FieldChange, Input, Instance
+from impl.node import Batch, Effect, Event, FieldChange, Input, Instance
 from impl.services.generic.exact_types import ExactType
 from impl.services.generic.in_place import InPlaceState
 from impl.services.generic.notation import format_value
@@ -46,6 +47,7 @@ class CheckedNode(TimedNode):
     ) -> None:
         super().__init__(types.protocol, me, tick_s)
         self.failures = 0
+        self.failing_timers: set[tuple[Instance, Any]] = set()
         self._types = types
         self._fields = types.fields(types.state_of(me))
         self._log = log
@@ -72,15 +74,27 @@ class CheckedNode(TimedNode):
         try:
             super()._step(batch, input_)
         except StepError as error:
-            if isinstance(input_.event, Start):
-                raise CallError(
-                    "cluster/cannot-run", f"the protocol fails to start: {error}", instead="Fix the spec."
-                ) from error
-            self.failures += 1
-            if self._repeats.is_new(type(input_.event).__name__, str(error)):
-                self._log(STEP_FAILED, level="error", on=f"{format_value(input_.event):.300}", why=str(error))
-            if input_.caller is not None:
-                input_.caller.answer(Failed(str(error)))
+            self._drop_step(input_, error)
+
+    def _drop_step(self, input_: Input, error: StepError) -> None:
+        event = input_.event
+        if isinstance(event, Start):
+            raise CallError(
+                "cluster/cannot-run", f"the protocol fails to start: {error}", instead="Fix the spec."
+            ) from error
+        self.failures += 1
+        if self._repeats.is_new(type(event).__name__, str(error)):
+            self._log(STEP_FAILED, level="error", on=f"{format_value(event):.300}", why=str(error))
+        if input_.caller is not None:
+            input_.caller.answer(Failed(str(error)))
+        if isinstance(event, Timeout):
+            self._set_timers(input_.instance, [SetTimer(event.timer)])
+            self.on_timers_set(input_.instance, [SetTimer(event.timer)])
+            self.failing_timers.add((input_.instance, event.timer))
+
+    def _set_timers(self, instance: Instance, effects: Iterable[Effect]) -> None:
+        self.failing_timers &= self.timers  # a timer that has just fired is not among those
+        super()._set_timers(instance, effects)
 
     def _apply(self, state: Any, event: Event) -> Any:
         """Run the protocol's handler and check its result.

@@ -3,6 +3,9 @@
 import ast
 from contextlib import suppress
 from enum import Enum
+from io import StringIO
+from itertools import islice
+from tokenize import TokenError, generate_tokens
 from types import NoneType
 from typing import Any, Literal
 
@@ -14,6 +17,9 @@ from impl.codec import Malformed, is_any_record, is_sort, plain_type
 from impl.services.generic.request_ids import is_request_id
 from impl.services.generic.types import Types
 from specs.store.tables import Table
+
+MAX_TOKENS = 20_000
+"""The most tokens in a text. Parsing blocks the node, so it must take far less time than an election timeout."""
 
 
 def format_value(value: Any) -> str:
@@ -67,10 +73,13 @@ def parse_value(types: Types, text: str, hint: Any) -> Any:
         Malformed: if the text is not such a value.
     """
     try:
+        tokens = generate_tokens(StringIO(text.strip()).readline) if len(text) > MAX_TOKENS else ()
+        if any(islice(tokens, MAX_TOKENS, None)):
+            raise Malformed(f"a request may have at most {MAX_TOKENS:,} values, commas and brackets")
         return _convert(types, ast.parse(text.strip(), mode="eval").body, hint)
     except Malformed:
         raise
-    except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
+    except (SyntaxError, TokenError, ValueError, RecursionError, MemoryError) as error:
         raise Malformed(f"`{text:.80}` cannot be parsed: {getattr(error, 'msg', error)}") from error
 
 

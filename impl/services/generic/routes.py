@@ -42,7 +42,11 @@ MAX_REQUESTS = 1000
 MAX_TIMERS = 1000
 """Number of running timers at which a node starts no new instance. Without a quorum, each would retry for ever."""
 REPLICA = "/v1/replica"
-"""The route that `quorate cluster export` reads."""
+"""The route that `quorate cluster export` reads for a built-in service."""
+RECORDS, EXPORTED = "/v1/records", ("state/", "schema", "unanswered/")
+"""The route that it reads for a spec, and the prefixes of the keys that it takes."""
+HOLD_S = 30
+"""Seconds after which a node resumes, if an export has not let it."""
 
 
 class Declined(Refused):
@@ -62,10 +66,14 @@ class Gateway:
         self._types = service.types
         self._ids = ids
         self._in_progress = 0
+        self._release: asyncio.TimerHandle | None = None
         self._turns: WeakValueDictionary[Instance, asyncio.Lock] = WeakValueDictionary()
         self.routes = [
             ExactRoute("/v1/requests", Resource(post=self.post_request)),
             ExactRoute("/v1/state", Resource(get=self.get_state)),
+            ExactRoute(
+                RECORDS, Resource(post=self.hold_records, delete=self.release), include_in_schema=False
+            ),
             ExactRoute(REPLICA, self.get_replica, include_in_schema=False),
         ]
 
@@ -142,7 +150,7 @@ class Gateway:
         optional: true
         responses:
           200:
-            description: the request took effect; `outcome` is `replied`, with `reply` and `text`, or `accepted`, with any replies that may be meant for other clients in `ambiguous`
+            description: the request took effect; `outcome` is `replied`, with `reply` and `text`, or `accepted`. If the spec has replies, `ambiguous` then lists any that may be meant for other clients
             fields: {outcome: string}
           409:
             description: the request had no effect; `outcome` is `refused`, or `failed` if the handler has a bug
@@ -166,7 +174,9 @@ class Gateway:
         if isinstance(answer, Failed):
             return JSONResponse({"outcome": "failed", "error": answer.why}, 409)
         if answer is ACCEPTED:
-            return JSONResponse({"outcome": "accepted"})
+            return JSONResponse(
+                {"outcome": "accepted"} | ({} if self._types.reply is Never else {"ambiguous": []})
+            )
         if isinstance(answer, Ambiguous):
             return JSONResponse({"outcome": "accepted", "ambiguous": [*map(format_value, answer.replies)]})
         reply = self._to_json(answer, self._types.reply)
@@ -243,6 +253,22 @@ class Gateway:
         return value_response(
             await asyncio.to_thread(self._types.codec.pack, await self.copy_settled(), hint)
         )
+
+    async def hold_records(self, request: Request) -> Response:
+        """Stop sending until `release`, and serve the durable records as MessagePack."""
+        if not self.host.is_sending():
+            raise Refused(done=False, why="the node is starting, or another export is reading it")
+        self.host.hold()
+        self._release = asyncio.get_running_loop().call_later(HOLD_S, self.host.resume)
+        return value_response(self._types.codec.pack_plain(await self.host.read_records()))
+
+    async def release(self, request: Request) -> Response:
+        """Resume sending. It is an error if the node has done so already."""
+        if self._release is None or self.host.is_sending():
+            raise HTTPException(409, f"the node has restarted, or the export took more than {HOLD_S} s")
+        self._release.cancel()
+        self.host.resume()
+        return Response()
 
     def _instance(self, request: Request) -> Instance:
         instance = query_parameters(request, "instance").get("instance", "")

@@ -8,18 +8,20 @@ request caused it: releasing a lock grants it to a client that gave up waiting. 
 None of this is needed if commands and replies carry the same unique id, such as a `RequestId`, or if a consistency
 model says that each reply answers the latest request.
 
-A backup that forwards a request should also relay the result. If the primary replies instead, it can mistake
-the first such reply for the answer to a client of its own.
+Counting is not enough if a protocol replies where no request is open, as a primary does that answers a forwarded
+request. So no client gets a reply from a handler that is known to do that. If the
+cause is unknown, only a reply in the step of the request itself is an answer.
 """
 
 from collections import Counter, deque
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Collection, Hashable, Iterable
 from functools import partial
 from typing import Any, Never
 
 from attrs import define, frozen
 
 from checker.lang import Reply, Request, Start
+from checker.library.stray_replies import name_cause
 from impl.calls import Caller
 from impl.node import Batch, Changes, Input, Instance, Node, Records, Service, Step
 from impl.services.generic.types import Types
@@ -61,6 +63,7 @@ class ProtocolService(Service):
     ) -> None:
         """`id_of` returns the request id in a command or a reply, if the protocol has ids."""
         self._id_of = id_of
+        self.find_stray_causes: Callable[[], Collection[Hashable]] = tuple
         self.types = types
         self.keyed = keyed
         self.settled: dict[Instance, Any] = {}
@@ -77,7 +80,7 @@ class ProtocolService(Service):
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
         """Start every instance."""
-        self.settled = dict(node.states)
+        self.settled, self._stray_causes = dict(node.states), self.find_stray_causes()
         self._node, self._booted = node, node.protocol.boot(node.me)
         for key in records:
             if key.startswith(PREFIX):
@@ -145,6 +148,9 @@ class ProtocolService(Service):
 
     def _match_by_count(self, step: Step) -> None:
         instance, replies = step.instance, replies_in(step.effects)
+        if replies and name_cause(step.after, step.event) in self._stray_causes:
+            self.undelivered.extend((instance, reply) for reply in replies)
+            return
         count = self._unanswered[instance]
         if isinstance(step.event, Request):
             self._register_client(step, step.event.command)
@@ -152,7 +158,8 @@ class ProtocolService(Service):
                 count += 1
         self._unanswered[instance] = max(UNKNOWN, count - len(replies))
         waiting = self._waiting.pop(instance, None) if replies else None
-        if waiting is not None and count == len(replies) == 1:
+        is_own = isinstance(step.event, Request) or None not in self._stray_causes
+        if waiting is not None and is_own and count == len(replies) == 1:
             self._after_write.append(partial(waiting.caller.answer, replies[0]))
             return
         if waiting is not None:

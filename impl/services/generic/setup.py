@@ -80,6 +80,10 @@ def assemble_protocol(
         id_of = without_ids  # the check has paired each reply with the latest request too
     service = service_class(types, keyed=keyed, id_of=id_of)
 
+    def find_vitals(gateway: Gateway) -> Vitals:
+        names = sorted(timer_name(timer) for _, timer in node.failing_timers & node.timers)
+        return Vitals(f"the handler of the timer `{names[0]}` fails") if names else vitals(gateway)
+
     def app(host: Host) -> Any:
         gateway = Gateway(host, service, ids, concurrent=concurrent)
         by_path = {route.path: route for route in (*gateway.routes, *routes(gateway))}
@@ -90,7 +94,7 @@ def assemble_protocol(
             host,
             lambda: {"role": "node", **status(gateway), "failed steps": node.failures},
             config.token,
-            lambda: vitals(gateway) if host.metrics.turns else Vitals(STARTS),
+            lambda: find_vitals(gateway) if host.metrics.turns else Vitals(STARTS),
         )
 
     declared = {

@@ -3,6 +3,7 @@
 Model bounds limit only what clients may request. States and messages may grow beyond them.
 """
 
+import re
 from collections.abc import Mapping
 from enum import Enum
 from hashlib import blake2b
@@ -31,11 +32,14 @@ from checker.lang.protocol import C, M, R, S, T
 from checker.lang.system_cluster import SystemCluster, TimedCluster
 from checker.lang.values import frozendict, order
 from impl.codec import BYTES, TEXT, Codec, Conversion, Names, is_any_record, is_sort, plain_type
-from impl.schema import Schema, name_constant
+from impl.schema import SORTED, Schema, name_constant, name_first_value
 from impl.storage.journal import ProtocolTypes
 
 MAX_DRAWN = 3
 """The maximum length of a random collection, and the range of a random value that has no bounds."""
+
+_HASH_ORDERED = re.compile(r"frozenset\(\{(?![-\d, ]*\}\))")
+"""Finds a set in a `repr` whose order may differ between processes. That of small integers does not."""
 
 
 class Types:
@@ -119,8 +123,10 @@ class Types:
             return build(cls, {name: self.draw(field, rng) for name, field in fields.items()})
         return rng.choice(arguments if cls is Literal else self.values(cls))
 
-    def schema(self) -> Schema:
+    def schema(self, checked: Any = None) -> Schema:
         """Describe everything that nodes must agree on, to read each other's messages and their own data.
+
+        `checked` has the constants from before any `SearchBound` was lifted.
 
         Raises:
             CallError: if a type cannot be encoded.
@@ -131,10 +137,10 @@ class Types:
         environment = {name for base in bases for name in field_hints(base)}
         stored = {
             name_constant(name): self._summarise(value)
-            for name, value in self._constants.items()
+            for name, value in constants_of(checked or self.protocol).items()
             if name not in environment
         }
-        stored["the state"] = self._describe(self.state, "the state", stored)
+        stored["the state"] = self.describe(self.state, "the state", stored)
         for member, node in self.nodes.items():
             booted = self.protocol.boot(member)
             for name, is_durable in durability(type(booted)).items():
@@ -142,28 +148,30 @@ class Types:
                 stored[f"the durability of `{owner}{name}`"] = "Durable" if is_durable else "Volatile"
                 if is_durable:  # a field is not stored until it differs from this value
                     data = self.codec.plain(getattr(booted, name), self.fields(self.state_of(member))[name])
-                    stored[f"the value of `{name}` from `boot` on {node}"] = self._summarise(data)
+                    stored[name_first_value(name, node)] = self._summarise(data)
         sent: dict[str, str] = {}
-        sent["the message type"] = self._describe(self.message, "a message", sent)
+        sent["the message type"] = self.describe(self.message, "a message", sent)
         for what, hint in {"a timer": self.timer, "a request": self.command, "a reply": self.reply}.items():
-            self._describe(hint, what, {})
+            self.describe(hint, what, {})
         return Schema(stored, sent)
 
     def _summarise(self, value: Any) -> str:
         text = repr(sorted(value, key=order) if isinstance(value, set | frozenset) else value)
+        if _HASH_ORDERED.search(text):
+            return f"{SORTED}{blake2b(repr(_sort_sets(value)).encode()).hexdigest()[:12]}"
         return text if len(text) <= 40 else f"{text[:24]}… ({blake2b(text.encode()).hexdigest()[:12]})"
 
-    def _describe(self, hint: Any, where: str, entries: dict[str, str]) -> str:
+    def describe(self, hint: Any, where: str, entries: dict[str, str]) -> str:
         """Return the name of a type without its bounds, and add the records and Enums in it to `entries`."""
         hint = plain_type(hint)
         cls, arguments = self.split(hint)
         if hint is ... or hint is Never or cls is NoneType:
             return "..." if hint is ... else "None"
         if len(members(hint)) > 1:
-            return " | ".join(sorted(self._describe(option, where, entries) for option in arguments))
+            return " | ".join(sorted(self.describe(option, where, entries) for option in arguments))
         if cls is Literal:
             return f"Literal{sorted(arguments, key=repr)}"
-        parts = ", ".join(self._describe(argument, where, entries) for argument in arguments)
+        parts = ", ".join(self.describe(argument, where, entries) for argument in arguments)
         name = getattr(cls, "__name__", str(cls)) + (f"[{parts}]" if parts else "")
         if isinstance(cls, type) and issubclass(cls, Enum):
             entries[f"the Enum `{name}`"] = ", ".join(sorted(f"{each.name}={each.value!r}" for each in cls))
@@ -172,7 +180,7 @@ class Types:
                 entries[key] = f"({', '.join(sorted(self.fields(hint)))})"
                 for field, inner in self.fields(hint).items():
                     place = f"`{name}.{field}`"
-                    entries[f"the type of {place}"] = self._describe(inner, place, entries)
+                    entries[f"the type of {place}"] = self.describe(inner, place, entries)
         elif not (
             cls in (bool, int, str, bytes)
             or hint in self._conversions
@@ -186,6 +194,16 @@ class Types:
         """Map the spec's labels, such as `d1`, and the node names to the members of a sort."""
         nodes = {name: member for member, name in self.nodes.items() if type(member) is sort}
         return nodes | {repr(member): member for member in self.values(sort)}
+
+
+def _sort_sets(value: Any) -> Any:
+    """Return a form of a constant that does not depend on the order of its sets."""
+    if is_any_record(type(value)):
+        return type(value).__name__, [_sort_sets(getattr(value, name)) for name in field_names(type(value))]
+    if isinstance(value, Mapping | tuple | list | set | frozenset):
+        items = map(_sort_sets, value.items() if isinstance(value, Mapping) else value)
+        return sorted(items, key=repr) if isinstance(value, set | frozenset) else [*items]
+    return value
 
 
 def _unsupported_error(where: str, hint: Any) -> CallError:

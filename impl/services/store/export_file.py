@@ -217,7 +217,7 @@ def _read_header(name: str, file: IO[bytes]) -> dict[str, Any]:
             "export/unreadable",
             f"`{name}` is not a store export",
             why=f"It is {_describe_file(first, more)}.",
-            instead="Pass a file written by `quorate cluster export`.",
+            instead="Pass a file written by `quorate cluster export`. For that of a spec, add --service SPEC.",
         )
     if f"quorate.export/{int(match[1])}" != SCHEMA:
         raise _newer_version_error(
