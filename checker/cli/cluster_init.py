@@ -52,7 +52,11 @@ def simulate_deployment(spec: str, constants: Sequence[str], nodes: int) -> str 
     chosen = list_written_constants(type(model)) | set(map(name_in, constants))
     faults = tuple((name, value) for name, value in (("crashes", 1), ("lossy", True)) if name not in chosen)
     model = raise_bounds(model, faults) or model
-    free = {"requests", *bounds_among(model, constants_of(model))} - {"crashes", *map(name_in, constants)}
+    try:
+        free = {"requests", *bounds_among(model, constants_of(model))} - {"crashes", *map(name_in, constants)}
+    except QuorateError as error:
+        click.echo(f"warning: the spec was not simulated, since {error.problem.what}", err=True)
+        return None
     result = simulate_briefly(Check(model, CheckOptions(), {}, 0), free, STEPS)
     if result is None:
         return None

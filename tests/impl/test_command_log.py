@@ -50,6 +50,7 @@ def write(folder: Path, synced: int = len(COMMANDS)) -> list[bytes]:
 
 def recover(folder: Path, contents: bytes) -> list[bytes]:
     """Recover from a log with these contents, and check that it can be continued."""
+    (folder / "closed").unlink(missing_ok=True)  # as after a crash
     (folder / "log").write_bytes(contents)
     with WriteAheadLog(folder) as log:
         assert log.append(b"next") == len(log.commands) + 1

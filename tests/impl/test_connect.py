@@ -12,7 +12,6 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 import quorate
@@ -158,8 +157,7 @@ def test_a_lock_is_exclusive_and_released_after_an_exception(store: Store) -> No
 
 
 def test_a_late_grant_does_not_block_others(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
-    clock = SimpleNamespace(monotonic=itertools.count(step=400).__next__)
-    monkeypatch.setattr("impl.client.lease.time", clock)
+    monkeypatch.setattr("impl.client.lease.read_clock", itertools.count(step=400).__next__)
     with pytest.raises(LockTimeout), store.lock("late", ttl=600, timeout=0):
         pass
     assert store.holder("late") is None
@@ -301,8 +299,8 @@ def test_an_update_starts_over_after_a_conflict(store: Store) -> None:
 def test_only_a_receipt_resolves_a_lost_reply(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     transact = store._client.transact
 
-    def lose_reply(*arguments: object) -> None:
-        transact(*arguments)
+    def lose_reply(*arguments: object, **keywords: object) -> None:
+        transact(*arguments, **keywords)
         raise Unanswered("the reply was lost")
 
     def append(old: bytes | None) -> bytes:

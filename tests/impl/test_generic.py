@@ -92,8 +92,8 @@ def test_a_spec_runs_survives_kills_and_refuses_other_types(folder: Path) -> Non
         "`Shelf.last` is tuple[Node, None | int] in the spec, but tuple[Node, int] in the database" in output
     )
     shutil.copy(SPECS / definitions.name, definitions)
-    edit(folder / "spec" / "shelf.py", "Shelf, Stamp, None", "Shelf, Stamp | Stored, None")
-    reason = "the message type is Stamp on n1, but Stamp | Stored on n3"
+    edit(folder / "spec" / "shelf.py", "Shelf, Stamp, None", "Shelf, Stamp | int, None")
+    reason = "the message type is Stamp on n1, but Stamp | int on n3"
     code, output = run("cluster", "start", "n3")
     assert code == 1
     assert reason in output
@@ -103,7 +103,7 @@ def test_a_spec_runs_survives_kills_and_refuses_other_types(folder: Path) -> Non
     run("cluster", "stop")
     journals = [folder / name / "journal.jsonl" for name in NODES[:2]]
     assert run("validate", SHELF, *journals)[0] == 0
-    edit(folder / "spec" / "shelf.py", "Stamp | Stored, None", "Stamp, None")
+    edit(folder / "spec" / "shelf.py", "Stamp | int, None", "Stamp, None")
     edit(folder / "spec" / "shelf.py", "(*node.numbers, number)", "(number, *node.numbers)")
     code, output = run("validate", folder / "spec" / "shelf.py", *journals)
     assert code == 1

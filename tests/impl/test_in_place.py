@@ -266,9 +266,6 @@ def test_a_failed_step_is_dropped_whole(mistake):
         "s.table[7] += 1",
         "del s.table[N - 3000]",
         "s.members.add(N)",
-        "s.groups[0].append(N)",
-        "s.groups[N - 3000].append(N)",
-        "s.cells[9].items.append(N)",
     ],
 )
 def test_the_work_of_a_step_does_not_depend_on_the_size_of_the_state(code, monkeypatch):

@@ -191,7 +191,7 @@ class Everything(Model[Mixed]):
 
 
 def test_every_plain_type_survives_freezing_and_pickling() -> None:
-    assert run(Everything()).holds
+    assert run(Everything()).has_passed
     declaration = declare(Everything())
     model = declaration.model
     frozen_state = declaration.actions[0].function(model, declaration.initial[0].function(model))

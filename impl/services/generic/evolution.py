@@ -69,7 +69,7 @@ class Evolution:
         own, theirs = dict(self._fixed), _split_union(facts.get(MESSAGES, "None"))
         options = [] if self._types.message is Never else members(plain_type(self._types.message))
         if not (all(is_any_record(plain_type(each)) for each in options) and MESSAGES in facts):
-            return find_difference(self._schema.shared, facts, here, there)
+            return find_difference(facts, self._schema.shared, there, here)
         facts = {**facts, **{f"the message `{tag}`": name for tag, name in theirs.items()}}
         for option in options:
             entries: Facts = {}

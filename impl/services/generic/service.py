@@ -64,6 +64,7 @@ class ProtocolService(Service):
         """`id_of` returns the request id in a command or a reply, if the protocol has ids."""
         self._id_of = id_of
         self.find_stray_causes: Callable[[], Collection[Hashable]] = tuple
+        self._stray_causes: Collection[Hashable] = ()
         self.types = types
         self.keyed = keyed
         self.settled: dict[Instance, Any] = {}

@@ -22,7 +22,7 @@ from checker.lang.errors import SpecError
 from checker.lang.goals import list_applicable_goals
 from checker.library.discovery import find, is_broken, library
 from checker.report.text import render_brief
-from checker.result.diagnostics import NoteCode, WarningCode
+from checker.result.diagnostics import GAP_CODES, NoteCode, WarningCode
 from checker.tools.diff.changed import list_changed_goals
 from checker.tools.mutate.mutation_run import MutationRequest, mutate
 from specs.consensus.paxos_register import PaxosRegister
@@ -99,7 +99,7 @@ def test_a_correct_protocol_passes_on_up_to_five_nodes(cls):
 )
 def test_a_finding_without_a_counterexample_is_still_reported(cls, code, text):
     result = check(cls(), larger_bounds=True)
-    assert result.exit_code == 0
+    assert result.exit_code == (3 if code in GAP_CODES else 0)
     assert any(note.code is code and text in note for note in result.notes)
     assert text in " ".join(render_brief(result).split())
 

@@ -257,10 +257,7 @@ class UndefinedBeyond(GivingUp):
 
 def properties_with_warnings(result: Result) -> list[str]:
     """The properties that have a warning about a bound."""
-    is_refuted_beyond = any(
-        warning.code is WarningCode.LOOP_BEYOND_BOUND for warning in bound_warnings(result)
-    )
-    assert result.exit_code == (3 if is_refuted_beyond else 0)
+    assert result.exit_code == (3 if bound_warnings(result) else 0)
     return [warning.name for warning in bound_warnings(result)]
 
 

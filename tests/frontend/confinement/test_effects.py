@@ -377,7 +377,7 @@ def test_every_command_is_confined(run, location, command):
 
 @pytest.mark.parametrize("engine", ["python", "tables"])
 def test_unwinding_a_process_has_no_effect(run, engine):
-    assert run("process cleanup", DB, "DB.execute(DELETE)", f"check {{}} --engine {engine}").exit_code == 0
+    assert run("process cleanup", DB, "DB.execute(DELETE)", f"check {{}} --engine {engine}").exit_code == 3
 
 
 @pytest.mark.parametrize(
@@ -443,7 +443,7 @@ def test_pure_code_passes(run, location, setup, body):
 @pytest.mark.parametrize("location", ["plain action", "process process"])
 def test_a_global_mock_is_a_warning(run, location):
     result = run(location, "from unittest.mock import Mock; MAIL = Mock()", "MAIL.send(1)")
-    assert result.exit_code == 0
+    assert result.exit_code == 3
     assert "the mock `MAIL` is not reset" in result.output
 
 
@@ -494,7 +494,7 @@ def test_hidden_state_is_an_error(run, location, setup, body, result):
     assert result.exit_code == 2, result.output
 
 
-@pytest.mark.parametrize(("option", "exit_code"), [("", 0), ("--strict", 3)])
+@pytest.mark.parametrize(("option", "exit_code"), [("", 3), ("--strict", 3)])
 def test_a_memo_table_is_a_warning(run, option, exit_code):
     result = run("frozen action", "MEMO = {}", "return MEMO.setdefault(1, True)", f"check {{}} {option}")
     assert result.exit_code == exit_code, result.output

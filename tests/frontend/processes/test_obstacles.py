@@ -70,7 +70,7 @@ def test_the_result_is_that_of_asyncio(body, tmp_path):
     module = load_body(body, tmp_path, surroundings, ENDING)
     module.EXPECTED = run_in_asyncio(load_body(body, tmp_path, surroundings))
     result = check(module.Spec(timeouts=0), engine="python", larger_bounds=0)
-    assert (result.engine, result.holds) == ("tables", True)
+    assert (result.engine, result.has_passed) == ("tables", True)
 
 
 ONCE = "def first():\n    was, get().on = get().on, True\n    return not was"
