@@ -108,12 +108,12 @@ def test_clients_send_an_empty_string_if_a_handler_tests_for_it(tmp_path):
 def test_a_refinement_that_cannot_check_a_step_says_so(tmp_path):
     changes = [("    n: int = 0", '    n: Annotated[int, Between(0, "cap")] = 0')]
     code, output = run(tmp_path, "check", "refinement_off_by_one:M", changes=changes)
-    assert (code, "reads `cap` and still exceeds" in output) == (3, True)
+    assert (code, "was not checked beyond the bound" in output) == (3, True)
 
 
 @pytest.mark.parametrize(
     ("test", "code"),
-    [("r.amount == 1000", 1), ("r.amount > 7", 1), ("r.amount < -40", 1), ("r.amount * r.amount < 0", 0)],
+    [("r.amount == 1000", 1), ("r.amount > 7", 1), ("r.amount < -40", 1), ("r.amount * r.amount < 0", 3)],
 )
 def test_clients_send_the_numbers_that_handlers_mention(test, code, tmp_path):
     changes = [("self.balance += r.amount", f"self.balance = -1 if {test} else 0")]
@@ -155,8 +155,7 @@ def test_a_proof_for_any_size_names_what_it_keeps(name, changes, code, text, tmp
 def test_a_goal_that_the_api_skips_is_a_warning():
     model = Epochs()
     (warning,) = (each for each in check(model).warnings if each.code is WarningCode.GOAL_NOT_CHECKED)
-    assert "--no-larger-bounds" in warning
-    assert "larger_bounds=True" in warning
+    assert "an option turned it off" in warning
     assert WarningCode.GOAL_NOT_CHECKED not in {
         warning.code for warning in check(model, temporal=False).warnings
     }

@@ -96,7 +96,7 @@ def test_a_finite_loop_is_followed_to_its_end(name, tmp_path):
     total, body = FINITE[name]
     result = run(tmp_path, body, top=TOP, members="attempts: int = 5\n" + at_end(f"s.db.value == {total}"))
     assert result.has_passed
-    assert str(result.verdict) == "exhaustive for this size"
+    assert str(result["goal"].verdict) == "exhaustive for this size"
 
 
 def test_timers_that_fire_one_by_one_are_no_loop(tmp_path):
