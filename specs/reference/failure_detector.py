@@ -72,6 +72,7 @@ State = SystemState[Monitor | Member]
 class ReferenceFailureDetector(System[Monitor | Member]):
     """A monitor that suspects exactly the crashed members, if messages have a bounded delay."""
 
+    lossy: bool = False  # a member whose heartbeats are lost looks like one that has crashed
     crashes: int = 1
     requests: int = 0
     period: int = 2
