@@ -219,7 +219,7 @@ def test_simulation(style):
 
 
 def test_sockets_and_their_journals(style):
-    run("cluster init --service auction.py")
+    run("cluster init --service auction.py --nodes 3")
     edit("service =", "journal = true\nservice =", "cluster/cluster.toml", "cluster/cluster.toml")
     run("cluster start")
     assert run("cluster request --node n1 Bid(2)") == "n1: Bid(amount=2)\n"
