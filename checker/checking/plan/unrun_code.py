@@ -85,7 +85,7 @@ def _warn(statement: Statement, faults: Larger = ()) -> Diagnostic:
 
 
 def _list_missed(check: Check, model: Model[Any], statements: set[Statement], steps: int) -> set[Statement]:
-    """Return those of the statements that runs of so many steps miss in a model, and then a short search."""
+    """Return the statements that neither a simulation of `steps` steps nor a short search runs."""
     tracer, effects = trace([*statements]), {each.key for each in statements if each.has_effect}
     is_done = partial(tracer.unrun.isdisjoint, effects)
 
