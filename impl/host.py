@@ -69,8 +69,6 @@ class Host:
         """
         self._deferrable_timers = deferrable_timers
         self._send = send
-        # The connected peers that cannot decode the messages of an `impl.network.greetings.Level`.
-        self.peers_below: Callable[[int], Collection[str]] = lambda level: ()
         self._journal = journal
         self.node = node
         node.keeps_states = not isinstance(journal, NullJournal)  # a journal reads the state after each step

@@ -177,9 +177,6 @@ class Service:
     The base class has no clients and runs a single instance of the protocol.
     """
 
-    released: Collection[str] = ()
-    """Connected peers that run the first release, which does not support every message."""
-
     def start(self, node: Node, records: Records) -> Iterable[Input]:
         """Called at startup with the states and records read from disk. Returns the first inputs."""
         return [Input("", Start())]
@@ -209,10 +206,6 @@ class Service:
         """Return the steps whose messages may be sent before the batch is durable. Peers may receive them
         even if a crash loses the batch.
         """
-        return ()
-
-    def unhurried(self, step: Step) -> Container[Any]:
-        """Deprecated and never called: every message is sent at once. Kept for subclasses that override it."""
         return ()
 
     def during_write(self, batch: Batch) -> None:

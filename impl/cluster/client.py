@@ -29,13 +29,6 @@ SILENT = "does not answer"
 """The role reported for an unreachable node."""
 LEARNER = "learner"
 """The role of a node that has joined but does not vote yet."""
-RELEASED_PREFIXES = {
-    404: (("Not Found", "there is nothing at this path"), ErrorCode.UNKNOWN_PATH),
-    409: (("not done yet",), ErrorCode.CATCHING_UP),
-    413: (("not done",), ErrorCode.LIMIT_REACHED),
-    422: (("not done: there is no `fence`",), ErrorCode.UNKNOWN_PATH),  # as good as a route that it lacks
-}
-"""Fallback for nodes of released versions, which send no error code: by status, the message prefixes that imply one."""
 
 
 class Unanswered(Exception):
@@ -195,23 +188,20 @@ class Client:
         path: str,
         *,
         again: bool = True,
-        newer: bool = False,
         stream: bool = False,
         is_refusal: Callable[[httpx.Response], bool] = lambda response: False,
         **request: Any,
     ) -> httpx.Response:
         """Send a request to each node in turn until one answers. The next request starts with that node.
 
-        With `again=False`, a request that may have taken effect is not retried. `newer` marks a path or field that
-        older versions lack, so their refusal causes a failover. With `stream`, the caller must read and close a
-        successful response. `is_refusal` recognises further responses after which another node should be tried.
+        With `again=False`, a request that may have taken effect is not retried. With `stream`, the caller must read and
+        close a successful response. `is_refusal` recognises further responses after which another node should be tried.
 
         Raises:
             Unanswered: if no node has answered in time, or if the outcome is unknown.
         """
         deadline, why, maybe_done = time.monotonic() + self.patience_s, "nothing", False
         refused: dict[str, float] = {}
-        outdated: set[str] = set()
         self._thread.tries = 0
         while time.monotonic() < deadline and (again or not maybe_done) and not self._all_down(refused):
             first = self._order[0]
@@ -230,17 +220,13 @@ class Client:
                     refused.clear()
             else:
                 refused.clear()
-                is_outdated = newer and (is_unknown_path(response) or _appends_slash(response))
-                was_declined = response.status_code in {307, 503} or is_outdated or is_refusal(response)
-                if not was_declined:
+                if response.status_code not in {307, 503} and not is_refusal(response):
                     if response.status_code < 500:
                         if STAY_HEADER in response.headers:  # fixed endpoints do not tell the service
                             self._stay_at(first)
                         return response
                     maybe_done = True
-                if is_outdated:
-                    outdated.add(self._name_of(first))
-                elif response.status_code == 307:
+                if response.status_code == 307:
                     why = self._follow_redirect(response)
                 elif response.status_code == 504:
                     why = "the request timed out"
@@ -253,9 +239,7 @@ class Client:
             self._move_last(first)
             time.sleep(0.02)
         had_no_effect = method == "GET" or not maybe_done  # a read has no effect
-        if outdated and had_no_effect:
-            why = f"upgrade {', '.join(sorted(outdated))} first: an earlier version does not support the request"
-        elif not self.node:
+        if not self.node:
             why = f"last error: {why}"
         raise self.unanswered(why, done=False if had_no_effect else None)
 
@@ -444,23 +428,10 @@ def is_unknown_path(answer: httpx.Response) -> bool:
     return error_code(answer) == ErrorCode.UNKNOWN_PATH
 
 
-def _appends_slash(response: httpx.Response) -> bool:
-    """True for a redirect from `/v1/locks` to `/v1/locks/`, which is how a node without that listing answers."""
-    return (
-        response.status_code == 307
-        and httpx.URL(response.headers["Location"]).path == f"{response.url.path}/"
-    )
-
-
 def error_code(response: httpx.Response) -> str:
     """Return the error code of a response: an `ErrorCode`, unless the node runs a later version."""
-    if HEADER in response.headers:
-        return response.headers[HEADER]
-    if response.status_code in RELEASED_PREFIXES:
-        prefixes, code = RELEASED_PREFIXES[response.status_code]
-        if error_message(response).startswith(prefixes):
-            return code
-    return ErrorCode.OTHER
+    code: str = response.headers.get(HEADER, ErrorCode.OTHER)
+    return code
 
 
 def error_message(response: httpx.Response) -> str:

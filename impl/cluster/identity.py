@@ -30,7 +30,7 @@ from impl.labels import name_in
 from impl.node import Changes, Records
 
 PREFIX = "identity/"
-"""Key prefix of this module's records, `identity/<name>`. Older releases ignore them."""
+"""Key prefix of this module's records, `identity/<name>`."""
 REPLACE = "quorate cluster replace"
 CODEC = Codec({})
 

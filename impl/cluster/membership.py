@@ -22,7 +22,7 @@ from attrs import evolve, frozen
 
 from checker.lang.errors import CallError, counted
 from impl.cluster import certificates, files, lineage, local, settings, settings_editor
-from impl.cluster.client import Client, error_code, error_message, is_unknown_path
+from impl.cluster.client import Client, error_code, error_message
 from impl.cluster.creation import CLIENTS, PEERS
 from impl.cluster.lineage import NUMBER, REMOVED
 from impl.cluster.log_file import FILE as LOG
@@ -114,11 +114,6 @@ class Operator(Client):
             Unanswered: if there is no leader.
         """
         response = self.persist(method, path, **request)
-        if is_unknown_path(response):
-            leader = next((name for name, url in self.urls.items() if url == self._order[0]), "the leader")
-            raise ChangeRejected(
-                f"{leader} runs an earlier version, which does not support membership changes. Upgrade it first"
-            )
         if not response.is_success:
             rejection = StillCatchingUp if error_code(response) == ErrorCode.CATCHING_UP else ChangeRejected
             raise rejection(error_message(response).removeprefix("not done: "))  # the CLI adds its own prefix

@@ -132,7 +132,7 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     guard: Guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
     if parts.schema:
         tick = (cluster.tick or DEFAULT_TICK_S) if find_countdowns(parts.node) else None
-        guard = SchemaGuard(guard, parts.schema, label, parts.earlier_schema, parts.evolution, tick)
+        guard = SchemaGuard(guard, parts.schema, label, parts.evolution, tick)
     links = await open_links(cluster, label, parts, host, security, guard, log)
 
     with explain_bind_errors(name, "clients", addresses.clients):
@@ -166,12 +166,11 @@ async def open_links(
     name = name_in(label)
     address, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
-    links = Links(label, peers, security, parts.codec, parts.message, host, log, guard, parts.downgrade)
+    links = Links(label, peers, security, parts.codec, parts.message, host, log, guard)
     links.is_ordered, links.on_disconnect = parts.schema is not None, host.note_peer_lost
     links.is_redundant = parts.is_redundant
     if isinstance(guard, SchemaGuard):
         links.translate = guard.translate
-    parts.service.released, host.peers_below = links.released, links.peers_below
     with explain_bind_errors(name, "peers", address):
         await links.open(address)
     if parts.roster:

@@ -49,18 +49,16 @@ class SchemaGuard:
         inner: Guard,
         schema: Schema,
         me: str,
-        earlier: Schema | None = None,
         evolution: Evolution | None = None,
         tick: float | None = None,
     ) -> None:
-        """`earlier` is the schema of the same service before an upgrade. `tick` is given if any timer has a duration."""
+        """`tick` is given if any timer has a duration."""
         self._evolution, self._tick = evolution, tick
         self._peers: dict[str, dict[str, str]] = {}  # the facts of those that were admitted
-        self._earlier = earlier
         self._inner = inner
         self._facts = schema.shared
         self._me = me
-        self._mismatches: dict[str, tuple[str, str]] = {}  # the key in the status, and the reason
+        self._mismatches: dict[str, str] = {}  # the reason for each refused peer
 
     def introduction(self, nodes: Collection[str]) -> bytes:
         """Return the other guard's introduction, with the schema added."""
@@ -83,12 +81,8 @@ class SchemaGuard:
         if tick and self._tick and tick != self._tick:
             difference = f"`tick` is {tick} {there}, but {self._tick} {here}"
         if difference:
-            if self._earlier and facts == self._earlier.shared:
-                key, reason = "outdated", f"runs an earlier version than {self._me}: upgrade it too"
-            else:
-                key, reason = "mismatched", f"runs another spec than {self._me}: {difference}"
-            self._mismatches[name] = key, reason
-            raise Malformed(f"{name} {reason}")
+            self._mismatches[name] = f"runs another spec than {self._me}: {difference}"
+            raise Malformed(f"{name} {self._mismatches[name]}")
         self._mismatches.pop(name, None)
         self._peers[name] = facts
         return await self._inner.meet(name, introduction)
@@ -98,11 +92,9 @@ class SchemaGuard:
         return self._evolution.translate(self._peers[name], frame) if self._evolution else frame
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """Return the other guard's status, and under `mismatched` or `outdated` the peers that have another schema."""
-        status = dict(self._inner.status(nodes))
-        for name, (key, reason) in self._mismatches.items():
-            status.setdefault(key, {})[name] = reason
-        return status
+        """Return the other guard's status, and under `mismatched` the peers that have another schema."""
+        status = self._inner.status(nodes)
+        return status | {"mismatched": dict(self._mismatches)} if self._mismatches else status
 
     def check(self, name: str) -> None:
         """Check that a peer's messages may still be accepted."""

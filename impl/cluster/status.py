@@ -8,7 +8,7 @@ from typing import Any
 from impl.cluster import local
 from impl.cluster.client import ABSENT_S, SILENT, Client
 
-PROBLEM_PREFIXES = {"refused": "", "mismatched": "", "outdated": "", "unguarded": "unguarded: "}
+PROBLEM_PREFIXES = {"refused": "", "mismatched": "", "unguarded": "unguarded: "}
 """The status keys that report data loss or a peer with other types, and the prefix of each one's message."""
 
 
@@ -45,9 +45,7 @@ def majority_warning(rows: Sequence[Mapping[str, Any]]) -> list[str]:
 
 def is_degraded(rows: Sequence[Mapping[str, Any]]) -> bool:
     """True if a node does not answer, or refuses itself or a peer."""
-    return any(
-        row["role"] == SILENT or any(map(row.get, ("refused", "mismatched", "outdated"))) for row in rows
-    )
+    return any(row["role"] == SILENT or any(map(row.get, ("refused", "mismatched"))) for row in rows)
 
 
 def latest_leader(rows: Sequence[Mapping[str, Any]]) -> str | None:

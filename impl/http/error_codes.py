@@ -1,9 +1,4 @@
-"""Error codes for failures that a client must distinguish from others with the same HTTP status.
-
-The code travels in a header, because released clients print every field of an error body. Those clients
-still read the start of the message, so the errors that have a code must keep their prefixes
-(`impl.cluster.client.RELEASED_PREFIXES`).
-"""
+"""Error codes for failures that a client must distinguish from others with the same HTTP status."""
 
 from enum import StrEnum
 

@@ -1,7 +1,7 @@
 """Framing for peer connections, and streaming of large messages.
 
 A frame is a four-byte length followed by the payload. A length of 0 is a keepalive that announces a slow
-message. The top two bits of the length give the frame type. Older releases support only whole messages.
+message. The top two bits of the length give the frame type.
 
     00  a message
     01  an introduction
@@ -9,15 +9,14 @@ message. The top two bits of the length give the frame type. Older releases supp
     11  the end of a large message: its length and checksum
 
 A snapshot may take many seconds to send. Other messages are interleaved with its chunks, and each chunk
-counts as a keepalive. Older releases get a snapshot in one frame, so other messages to them wait or are
-dropped. A protocol retransmits a message with every heartbeat until it is acknowledged, so the sender must
-suppress duplicates of a snapshot in flight.
+counts as a keepalive. A protocol retransmits a message with every heartbeat until it is acknowledged, so the
+sender must suppress duplicates of a snapshot in flight.
 """
 
 import asyncio
 import time
 import zlib
-from collections.abc import Callable, Coroutine, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from enum import IntEnum
 from typing import Any, cast
@@ -75,7 +74,6 @@ class FrameWriter:
 
     def __init__(self, writer: asyncio.StreamWriter) -> None:
         self.progress = 0, 0  # bytes sent and total bytes of the last chunked message
-        self.supports_chunks = False  # True if the peer supports chunked messages
         self._writer = writer
         self._large_message: Any = None  # the last large message
         self._cooldown_until = 0.0  # when it may be resent
@@ -88,8 +86,7 @@ class FrameWriter:
 
     def is_full(self) -> bool:
         """True if the next message would be dropped because too much data is buffered."""
-        is_blocked = self.is_streaming() and not self.supports_chunks
-        return is_blocked or self._writer.transport.get_write_buffer_size() > MAX_UNSENT
+        return self._writer.transport.get_write_buffer_size() > MAX_UNSENT
 
     def write(self, message: Any, *parts: bytes) -> bool:
         """Send a message that is already encoded in `parts`. Returns False if it is large and another large
@@ -102,32 +99,21 @@ class FrameWriter:
         if self._stream_task is not None:
             return False
         self._large_message = message
-        stream = self._stream_chunks(parts) if self.supports_chunks else self._stream_whole(parts)
-        self._stream_task = asyncio.create_task(self._stream_with_cooldown(stream, length / SLOW_READ_RATE))
+        self._stream_task = asyncio.create_task(self._stream_with_cooldown(parts, length / SLOW_READ_RATE))
         return True
-
-    def end(self) -> None:
-        """Drop the connection."""
-        self._writer.transport.abort()
 
     def introduce(self, introduction: bytes) -> None:
         """Send an introduction."""
         self._writer.writelines([header(len(introduction), FrameType.INTRODUCTION), introduction])
 
-    async def _stream_with_cooldown(self, stream: Coroutine[Any, Any, None], processing_s: float) -> None:
+    async def _stream_with_cooldown(self, parts: Sequence[bytes], processing_s: float) -> None:
         """Stream a large message, then start its resend cooldown. The peer may need `processing_s` seconds to process it."""
         began = time.monotonic()
         with suppress(OSError):  # the connection has ended
-            await stream
+            await self._stream_chunks(parts)
         now = self._streamed_at = time.monotonic()
         self._cooldown_until = now + max(MIN_COOLDOWN_S, now - began, processing_s)
         self._stream_task = None
-
-    async def _stream_whole(self, parts: Sequence[bytes]) -> None:
-        self._writer.write(header(sum(map(len, parts))))
-        for piece in split_chunks(parts):
-            self._writer.write(piece)
-            await self._writer.drain()
 
     async def _stream_chunks(self, parts: Sequence[bytes]) -> None:
         length = checksum = 0
@@ -185,14 +171,6 @@ class FrameReader:
         if frame_type != FrameType.INTRODUCTION:
             raise Malformed("an introduction expected")
         return await self._read(length, MAX_INTRODUCTION)
-
-    async def next_legacy(self) -> bytes:
-        """Read the next message from a peer that runs an older release."""
-        while True:
-            length = await self._read_header()
-            if length:
-                return await self._read(length, MAX_FRAME)
-            self._alive()
 
     async def next(self) -> tuple[FrameType, bytes]:
         """Read the next message or introduction, reassembling chunks."""

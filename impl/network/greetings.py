@@ -1,7 +1,6 @@
 """The greeting: the first frame on a peer connection, with the wire version and the sender's identity."""
 
 import re
-from enum import IntEnum
 
 import msgpack
 from attrs import frozen
@@ -10,30 +9,10 @@ from impl.codec import Codec, Malformed, unpack_plain
 from impl.labels import JOINED_LABEL, name_in
 from impl.network.frames import FrameType, header
 
-VERSION = 1
-"""The version of the wire format. Nodes with different versions refuse each other."""
-GREETS_AS = 1.0
-"""`VERSION` as a float, which marks this node as a newer release.
-
-Older releases send an integer, and still accept the greeting because 1.0 == 1. A peer that sends a float
-supports introductions, chunked messages and the newer message types.
-"""
-
-
-class Level(IntEnum):
-    """What a node can decode. Each level adds to the one before.
-
-    It is a field of the introduction, which earlier releases ignore and do not send.
-    """
-
-    FIRST_RELEASE = -1  # sends no introduction at all
-    INTRODUCTIONS = 0  # also transactions, key leases and membership changes
-    FENCES = 1  # fenced transactions
-    CAUSAL_SNAPSHOTS = 2
-    KEPT_LEASES = 3  # writes that keep a key's expiry
-
-
-LEVEL = max(Level)
+VERSION = 1.0
+"""The version of the wire format. Nodes with different versions refuse each other. Only 0.1.0 sends an integer."""
+LEVEL = 3
+"""Counts the additions to the messages, and is a field of the introduction. A peer with a lower level is refused."""
 MAX_GREETING = 1024
 REMOVED = b"removed"
 """Sent instead of an introduction to tell a node that it was removed from the cluster."""
@@ -48,7 +27,6 @@ class Greeting:
 
     label: str
     address: str | None  # sent by nodes that joined later, which the peer may not know yet
-    released: bool  # True if the node runs an older release
 
     @classmethod
     def read(cls, frame: bytes) -> Greeting:
@@ -65,30 +43,42 @@ class Greeting:
             raise Malformed(f"the peer uses version {version!r:.20} of the schema, not {VERSION}")
         if not isinstance(label, str):
             raise Malformed(f"there is no peer named {label!r:.40} in this cluster")
+        if not isinstance(version, float):
+            raise _too_old(f"{label:.40}")
         port = ADDRESS.fullmatch(str(rest[0])) if rest else None
         has_address = (
             JOINED_LABEL.fullmatch(label) is not None and port is not None and int(port[1]) < 1 << 16
         )
-        return cls(label, str(rest[0]) if has_address else None, not isinstance(version, float))
+        return cls(label, str(rest[0]) if has_address else None)
 
 
 def greeting(label: str, address: object) -> bytes:
     """Encode the greeting of the node that listens at `address`."""
     if label == name_in(label):
-        return CODEC.pack((GREETS_AS, label), tuple[float, str])
-    return CODEC.pack((GREETS_AS, label, str(address)), tuple[float, str, str])
+        return CODEC.pack((VERSION, label), tuple[float, str])
+    return CODEC.pack((VERSION, label, str(address)), tuple[float, str, str])
 
 
 def with_level(introduction: bytes) -> bytes:
     """Add this node's `LEVEL` to an introduction, which is a MessagePack map."""
-    packed: bytes = msgpack.packb({**unpack_plain(introduction), "level": int(LEVEL)})
+    packed: bytes = msgpack.packb({**unpack_plain(introduction), "level": LEVEL})
     return packed
 
 
-def level_of(introduction: bytes | None) -> int:
-    """Return the `Level` of the node that sent an introduction, or that sent none."""
-    if introduction is None:
-        return Level.FIRST_RELEASE
+def check_level(name: str, introduction: bytes) -> None:
+    """Check that the node that sent an introduction can decode all messages of this version.
+
+    Raises:
+        Malformed: if not.
+    """
     fields = unpack_plain(introduction)
-    level = fields.get("level") if isinstance(fields, dict) else None
-    return level if isinstance(level, int) else Level.INTRODUCTIONS
+    if not isinstance(fields, dict):
+        raise Malformed("an introduction expected")
+    if not isinstance(level := fields.get("level"), int) or level < LEVEL:
+        raise _too_old(name)
+
+
+def _too_old(name: str) -> Malformed:
+    return Malformed(
+        f"{name} runs a version of Quorate that is too old to connect to this one: upgrade it too"
+    )

@@ -2,8 +2,8 @@
 
 A node sends on one outgoing connection per peer, and receives on the connections that its peers open. All
 frames (`impl.network.frames`) hold MessagePack. The first is a greeting with the wire version. Both sides
-then exchange introductions, at which point a `Guard` may refuse the peer. Messages follow. Older releases
-neither send nor expect an introduction.
+then exchange introductions, at which point a peer is refused if it is too old or a `Guard` objects. Messages
+follow.
 
 Invariants:
 
@@ -19,7 +19,6 @@ This module is independent of the protocol, and identifies nodes only by their l
 
 import asyncio
 import time
-from collections import defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -33,13 +32,11 @@ from impl.network.addresses import Address
 from impl.network.frames import FrameReader, FrameWriter
 from impl.network.greetings import (
     FAREWELL,
-    LEVEL,
     MAX_GREETING,
     REMOVED,
     Greeting,
-    Level,
+    check_level,
     greeting,
-    level_of,
     with_level,
 )
 from impl.network.listener import Listener, ReceiveLoop
@@ -76,9 +73,7 @@ class Links:
         sink: MessageSink,
         log: Log,
         guard: Guard = TRUSTING,
-        downgrade: Callable[[Any, int], Any] = lambda message, level: message,
     ) -> None:
-        """`downgrade` translates a message for a peer of a lower `Level`, or returns None to drop it."""
         self.me = me
         self.traffic = Traffic()
         self._peers: Mapping[str, Address] = peers
@@ -89,10 +84,6 @@ class Links:
         self._outbox = Outbox(codec, framed, log)
         self._log = log
         self._guard = guard
-        self._downgrade = downgrade
-        self._levels: dict[str, int] = {}  # of the peers that this node can send to
-        self.released: dict[str, Any] = {}  # the connections of nodes that run an earlier version
-        self._is_released = defaultdict[str, asyncio.Event](asyncio.Event)
         self._frame_writers: dict[str, FrameWriter] = {}
         self._listener = Listener(security, self._greet, self.traffic, log)
         self._tasks: set[asyncio.Task[None]] = set()
@@ -155,13 +146,6 @@ class Links:
         """Return the peers that this node has no connection to."""
         return frozenset(self._peers) - self.connected() - {self.me}
 
-    def peers_below(self, level: int) -> set[str]:
-        """Return the connected peers that cannot decode the messages of a `Level`."""
-        return {name for name in (*self.released, *self._levels) if self._level(name) < level}
-
-    def _level(self, name: str) -> int:
-        return Level.FIRST_RELEASE if name in self.released else self._levels.get(name, LEVEL)
-
     def progress(self, name: str) -> tuple[int, int]:
         """Return the bytes sent and the total size of the last large message to a peer."""
         return self._frame_writers[name].progress if name in self._frame_writers else (0, 0)
@@ -175,15 +159,12 @@ class Links:
     def send(self, to: str, instance: str, message: Any) -> None:
         """Send a message on a best-effort basis.
 
-        The message is dropped if there is no connection, the buffer is full, it is still being encoded, the
-        peer's release does not support it, or with `is_ordered` it would overtake a large message.
+        The message is dropped if there is no connection, the buffer is full, it is still being encoded, or
+        with `is_ordered` it would overtake a large message.
         """
-        if (level := self._level(to)) < LEVEL:
-            message = self._downgrade(message, level)
         frame_writer = self._frame_writers.get(to)
         if (
-            message is not None
-            and frame_writer is not None
+            frame_writer is not None
             and not self._is_covered(to, message)
             and not (self.is_ordered and frame_writer.is_streaming())
             and self._outbox.send(frame_writer, to, (instance, message))
@@ -215,15 +196,11 @@ class Links:
             frame_writer.write(None, greeting(self.me, self._address))
             set_ack_timeout(writer.get_extra_info("socket"), ACK_TIMEOUT_MS)
             limit_unsent(writer.get_extra_info("socket"), MAX_QUEUED)
-            introduction = await self._await_introduction(
-                name, FrameReader(reader, self._sink.note_peer_alive)
-            )
+            introduction = await self._await_introduction(reader)
             if introduction == REMOVED:
                 self.removed.set()
                 raise Refused(REMOVED_REASON)
-            if introduction is not None:
-                await self._answer_introduction(frame_writer, name, introduction)
-            self._levels[name] = level_of(introduction)
+            await self._answer_introduction(frame_writer, name, introduction)
             self._frame_writers[name] = frame_writer
             await self._wait_closed(name, reader)
         except Malformed:
@@ -232,7 +209,6 @@ class Links:
         finally:
             if self._frame_writers.pop(name, None):
                 self.on_disconnect()
-            self._levels.pop(name, None)
             writer.transport.abort()
 
     async def _answer_introduction(self, frame_writer: FrameWriter, name: str, introduction: bytes) -> None:
@@ -248,41 +224,29 @@ class Links:
                 self._introduce(frame_writer)
             raise
         self._introduce(frame_writer)
-        frame_writer.supports_chunks = True
 
     def _introduce(self, frame_writer: FrameWriter) -> None:
         frame_writer.introduce(with_level(self._guard.introduction(self._peers)))
 
-    async def _await_introduction(self, name: str, frames: FrameReader) -> bytes | None:
-        """Wait for the introduction that answers this node's greeting. Returns None if the peer runs an older
-        release.
-
-        Such a peer never answers, and is recognised by the integer version in its own greeting.
+    async def _await_introduction(self, reader: asyncio.StreamReader) -> bytes:
+        """Wait for the introduction that answers this node's greeting.
 
         Raises:
             Refused: if the connection closes at once, or the reply is not an introduction.
         """
-        answer = asyncio.create_task(frames.introduction())
-        released = asyncio.create_task(self._is_released[name].wait())
         try:
-            await asyncio.wait([answer, released], return_when=asyncio.FIRST_COMPLETED)
-            return await answer if answer.done() else None
+            return await FrameReader(reader, self._sink.note_peer_alive).introduction()
         except Malformed as error:
             raise Refused(UNEXPECTED_REPLY) from error
         except (OSError, asyncio.IncompleteReadError) as error:
             raise Refused(CLOSED_AT_ONCE) from error
-        finally:
-            answer.cancel()
-            released.cancel()
-            # Ensure that no other task is still reading.
-            await asyncio.gather(answer, released, return_exceptions=True)
 
     async def _meet(self, name: str, introduction: bytes) -> None:
         """Check a peer's introduction, and if it contains anything new, send an updated introduction to all peers."""
+        check_level(name, introduction)
         if await self._guard.meet(name, introduction):
             for frame_writer in self._frame_writers.values():
-                if frame_writer.supports_chunks:
-                    self._introduce(frame_writer)
+                self._introduce(frame_writer)
 
     async def _wait_closed(self, name: str, reader: asyncio.StreamReader) -> None:
         """Wait until an outgoing connection closes. The peer should send nothing more on it.
@@ -317,17 +281,14 @@ class Links:
         self._greeted[name] = writer
         if name in self._outgoing:
             self._outgoing[name][0].try_now()
-        if self.released.get(name) is writer:
-            return self._listen(name, writer, frames, None)
         self._introduce(FrameWriter(writer))
         return self._listen(name, writer, frames, await frames.introduction())
 
     async def _listen(
-        self, name: str, writer: asyncio.StreamWriter, frames: FrameReader, introduction: bytes | None
+        self, name: str, writer: asyncio.StreamWriter, frames: FrameReader, introduction: bytes
     ) -> None:
-        """Receive a peer's messages until its connection closes. `introduction` is None for an older release."""
-        if introduction is not None:
-            await self._meet(name, introduction)
+        """Receive a peer's messages until its connection closes."""
+        await self._meet(name, introduction)
         self._incoming[name] = writer
         # Count only a stable connection: a new node may mistake this one for a removed node and hang up.
         stable_timer = asyncio.get_running_loop().call_later(
@@ -337,7 +298,6 @@ class Links:
             await self._inbox.listen(
                 name,
                 frames,
-                released=introduction is None,
                 is_stale=lambda: self.is_ordered and self._greeted[name] is not writer,
                 is_redundant=partial(self._is_covered, name),
                 translate=partial(self.translate, name),
@@ -346,12 +306,6 @@ class Links:
             stable_timer.cancel()
             if self._incoming.get(name) is writer:
                 del self._incoming[name]
-            if self.released.get(name) is writer:  # and no newer connection
-                del self.released[name]
-                self._is_released[name].clear()
-                # Reconnect, so the peer never gets an unsupported message.
-                if frame_writer := self._frame_writers.pop(name, None):
-                    frame_writer.end()
 
     def _end_cooldown(self, name: str, heard_since: float) -> None:
         if name in self._frame_writers:
@@ -367,14 +321,6 @@ class Links:
         self._check_certificate(name, writer)
         if not known and self.roster is not None and greeted.address is not None:
             self.roster.meet(name, greeted.address)
-        if greeted.released and not self._is_former(name):
-            if name not in self.released:
-                self._log("a node runs an earlier version", node=name)
-            self.released[name] = writer
-            self._is_released[name].set()
-        else:
-            self.released.pop(name, None)
-            self._is_released[name].clear()
         return name
 
     def _check_certificate(self, name: str, writer: asyncio.StreamWriter) -> None:

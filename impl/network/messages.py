@@ -62,7 +62,6 @@ class Inbox:
         name: str,
         frames: FrameReader,
         *,
-        released: bool,
         is_stale: Callable[[], bool],
         is_redundant: Callable[[Any], bool],
         translate: Callable[[bytes], bytes | None],
@@ -74,9 +73,7 @@ class Inbox:
         """
         while True:
             await self._wait_for_room()
-            frame_type, frame = (
-                (FrameType.MESSAGE, await frames.next_legacy()) if released else await frames.next()
-            )
+            frame_type, frame = await frames.next()
             if frame_type is FrameType.INTRODUCTION:
                 await self._meet(name, frame)
                 continue

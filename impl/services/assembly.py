@@ -82,8 +82,6 @@ class Assembly:
     heartbeat: Any = None  # the heartbeat timer; heartbeats are also sent during a disk write
     journal_codec: Codec | None = None  # codec for journals, if different from `codec`
     digest_codec: Codec | None = None  # codec for state digests, if different from `codec`
-    # Downgrades a message for a peer of a lower `impl.network.greetings.Level`.
-    downgrade: Callable[[Any, int], Any] = lambda message, level: message
     leave: Callable[[Host], Coroutine[Any, Any, None]] | None = None  # shutdown hook
     tolerates_disk_loss: bool = False  # True if no state must be durable, so a node may lose its disk
     runs: type[Any] | None = None  # the most general protocol supported, if not the default

@@ -30,7 +30,6 @@ from impl.storage.integrity import (
     Files,
     Owner,
     find_integrity_problem,
-    has_content,
 )
 from impl.storage.write_count import WriteCount
 
@@ -43,8 +42,6 @@ SCHEMA = (
     "update node set checksums = coalesce((select checksums from total), 0)",
     "drop table total",
     "create view total as select row, checksums from node",
-    "create trigger total_is_there instead of insert on total begin select 1; end",
-    "create trigger total_changes instead of update on total begin update node set checksums = new.checksums; end",
 )
 """The records, plus one row with the owner, the write count and the sum of all checksums. The sum reveals a
 missing or stale record.
@@ -52,8 +49,8 @@ missing or stale record.
 `record` is not a `without rowid` table, because SQLite would then read large values while searching for a
 key. With 100 MB of values, a small write would take four times as long.
 
-Older versions keep the sum in the table `total`, which is provided as a view. Using a single row saves one
-page per write and keeps the write count consistent with the sum.
+Older databases keep the sum in the table `total`, so the integrity check reads it under that name, which is
+now a view. Using a single row saves one page per write and keeps the write count consistent with the sum.
 """
 
 COUNT = (
@@ -145,7 +142,7 @@ class SQLiteDisk:
                     check_same_thread=False,
                     cached_statements=4 * MAX_ROWS,
                 )
-                cleanup.callback(close, self._db, self.files, self._write_count)
+                cleanup.callback(close, self._db, self._write_count)
                 self._open(owner)
                 # A disk that is garbage-collected must be closed by the same function.
                 self._close = weakref.finalize(self, cleanup.pop_all().close)
@@ -167,7 +164,7 @@ class SQLiteDisk:
         # Restart the WAL, so that the remains of a torn write cannot be mistaken for a later write after
         # another crash.
         self._db.execute("pragma wal_checkpoint(full)")
-        if has_content(self.files.needs_log):  # a stale file from an older version
+        if self.files.needs_log.exists():  # the log that it describes has just been checkpointed
             self.files.needs_log.unlink()
             sync_path(self.files.folder)
         checkpoint(self._db)
@@ -186,8 +183,6 @@ class SQLiteDisk:
         (self._writes,) = self._db.execute("select writes from node").fetchone()
         self._write_count.set(self._writes, wait=True)
         self.files.index.unlink(missing_ok=True)  # no other process can open the database
-        self._db.execute(f"pragma user_version = {VERSION}")  # earlier versions expect a log if there is ...
-        self.files.needs_log.touch(mode=0o600)  # ... this file
 
     def load(self) -> Records:
         """Return all records.
@@ -310,7 +305,7 @@ def with_placeholders(statement: str, placeholder: str, items: Sequence[object])
     return statement.format(",".join([placeholder] * len(items)))
 
 
-def close(database: sqlite3.Connection, files: Files, write_count: WriteCount) -> None:
+def close(database: sqlite3.Connection, write_count: WriteCount) -> None:
     """Close a database. The WAL is kept if the checkpoint fails, for example on a full disk."""
     with suppress(OSError, sqlite3.Error):
         database.rollback()
@@ -318,8 +313,6 @@ def close(database: sqlite3.Connection, files: Files, write_count: WriteCount) -
     database.close()
     with suppress(OSError):
         write_count.sync()
-        if not files.log.exists():
-            files.needs_log.unlink(missing_ok=True)
     write_count.close()
 
 

@@ -69,7 +69,7 @@ class Files:
 
     @property
     def needs_log(self) -> Path:
-        """A marker file that tells older versions not to start without the WAL. A clean shutdown removes it."""
+        """The file in which versions without a write count recorded the extent of the WAL. It is only read."""
         return self.folder / "node.db-needs-wal"
 
     def write_count(self) -> WriteCount:

@@ -35,7 +35,7 @@ class WalExtent:
 
     @classmethod
     def read(cls, file: Path) -> WalExtent | None:
-        """Parse the marker file. Returns None if it is missing or empty; this version always leaves it empty."""
+        """Parse the marker file. Returns None if it is missing or empty."""
         text = file.read_text(encoding="utf-8", errors="replace") if file.exists() else ""
         match text.split():
             case []:

@@ -81,7 +81,7 @@ def choose_workload(folder: Path) -> Workload:
     """
     service = settings.read(folder).service
     if service == "store":
-        return StoreWorkload(folder, draw_with_transactions)
+        return StoreWorkload(folder)
     return RegisterWorkload(folder) if service in {*MODELS, COUNTER} else ProtocolWorkload(folder)
 
 
@@ -211,7 +211,7 @@ def send_request(client: StoreClient, request: Event) -> Event:
 
 
 def draw_operation(rng: Random, value: str) -> op.Operation:
-    """Draw a single-key operation, which older releases support too."""
+    """Draw a single-key operation."""
     key = f"k{rng.randrange(KEYS)}"
     operations: list[op.Operation] = [
         op.Get(key),
@@ -276,19 +276,15 @@ def _write_result(response: httpx.Response) -> op.Answer:
 
 
 class StoreWorkload(Workload):
-    """The operations that `draw(rng, value)` returns, sent to any node without a pause."""
+    """Single-key operations and transactions, sent to any node without a pause."""
 
     pause_s = 0
-
-    def __init__(self, folder: Path, draw: Callable[[Random, str], op.Operation] = draw_operation) -> None:
-        super().__init__(folder)
-        self._draw = draw
 
     def connect(self, number: int) -> list[StoreClient]:
         return [StoreClient(self._folder, patience_s=5)]
 
     def draw(self, rng: Random, value: str, history: Sequence[Event]) -> Operation:
-        operation = self._draw(rng, value)
+        operation = draw_with_transactions(rng, value)
         return invocation_event(0, 0, operation), lambda store: completion_event(
             0, 0, operation, execute(store, operation)
         )

@@ -161,7 +161,6 @@ def test_a_state_of_another_form_is_malformed(plain):
 def test_other_tasks_run_between_the_pieces_of_a_long_message():
     async def pour():
         line, seen = frames.FrameWriter(Wire()), set()
-        line.supports_chunks = True
         line.write("long", LONG)
         while line._stream_task:
             await asyncio.sleep(0)
@@ -183,7 +182,7 @@ def test_a_long_message_is_resent_if_its_reply_may_be_lost(secured, monkeypatch)
             await wait_until(lambda: second.heard)
             first.links.send("n2", "", long)
             assert first.links.traffic.sent == 1
-            second.links._frame_writers["n1"].end()
+            second.links._frame_writers["n1"]._writer.transport.abort()
             await wait_until(lambda: first.links.send("n2", "", long) or len(second.heard) == 2)
 
     asyncio.run(talk())

@@ -3,20 +3,16 @@
 import os
 from collections.abc import Callable
 from errno import ECONNREFUSED
-from functools import partial
 from pathlib import Path
 
 import httpx
 import pytest
 from attrs import evolve
-from click.testing import CliRunner
 
-from checker.cli.app import group
 from impl.cluster import settings
-from impl.cluster.client import Client, Endpoints, Unanswered, error_code
+from impl.cluster.client import Client, Endpoints, Unanswered
 from impl.cluster.creation import make
 from impl.cluster.per_process import PerProcess
-from impl.http.error_codes import ErrorCode
 from impl.services.store.client import StoreClient
 
 NODES = ("n1", "n2", "n3")
@@ -119,45 +115,6 @@ def test_a_write_that_may_have_taken_effect_is_not_retried(client: ClientFactory
     assert (caller.tries, raised.value.done) == (2, None)
 
 
-@pytest.mark.parametrize("down", [None, "n3"])
-def test_an_export_during_an_upgrade_names_the_outdated_leader(
-    down: str | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """No node is lost, even while one of them restarts."""
-    make(tmp_path / "cluster", NODES, "store")
-    urls = Client(tmp_path / "cluster").urls
-
-    def send(_: httpx.Client, request: httpx.Request, **__: object) -> httpx.Response:
-        (name,) = (name for name, url in urls.items() if str(request.url).startswith(f"{url}/"))
-        if name == down:
-            raise httpx.ConnectError("refused")
-        if request.url.path == "/v1/status":
-            return httpx.Response(200, json={"role": "follower"})
-        if name == "n1":
-            return httpx.Response(404, text="Not Found")
-        return httpx.Response(307, headers={"Location": f"{urls['n1']}/v1/export"}, request=request)
-
-    monkeypatch.setattr(httpx.Client, "send", send)
-    monkeypatch.setattr("impl.cluster.client.Client", partial(Client, patience_s=0.5))
-    command = ["cluster", "export", "--cluster", str(tmp_path / "cluster"), str(tmp_path / "file")]
-    result = CliRunner().invoke(group, command)
-    assert (result.exit_code, "nodes run; upgrade n1 first" in result.stderr) == (3, True), result.stderr
-    assert "lost" not in result.stderr
-
-
-def test_a_node_without_a_listing_is_not_mistaken_for_a_follower(client: ClientFactory) -> None:
-    """Its router redirects to the same path with a slash."""
-
-    def answer(name: str) -> httpx.Response:
-        if name == "n1":
-            return httpx.Response(307, headers={"Location": f"{caller.urls['n1']}/v1/locks/?prefix=a"})
-        return httpx.Response(200)
-
-    caller, contacted = client(answer, patience_s=60)
-    assert caller.persist("GET", "/v1/locks?prefix=a", newer=True).is_success
-    assert contacted == ["n1", "n2"]
-
-
 def test_a_session_is_opened_once_a_full_store_has_room() -> None:
     """Without one, no write would be retried across a failover."""
     openings = [httpx.Response(413), httpx.Response(200, json={"session": 7})]
@@ -219,24 +176,3 @@ def test_a_client_waits_for_an_unreachable_node(
 
     caller, contacted = client(answer, patience_s=10**9)
     assert caller.persist("GET", "/v1/kv/a").is_success
-
-
-@pytest.mark.parametrize(
-    ("status", "message", "sent", "expected"),
-    [
-        (413, "any wording", ErrorCode.LIMIT_REACHED, ErrorCode.LIMIT_REACHED),
-        (413, "not done: the store is full", ErrorCode.OTHER, ErrorCode.OTHER),
-        (413, "not done: the store is full", None, ErrorCode.LIMIT_REACHED),
-        (413, "a body has at most 4096 bytes", None, ErrorCode.OTHER),
-        (409, "not done yet: it lacks 200 committed entries", None, ErrorCode.CATCHING_UP),
-        (409, "not done: n1 is the last voter", None, ErrorCode.OTHER),
-        (404, "Not Found", None, ErrorCode.UNKNOWN_PATH),
-        (404, "key not found", None, ErrorCode.OTHER),
-    ],
-)
-def test_the_message_is_read_only_if_a_node_sends_no_error_code(
-    status: int, message: str, sent: ErrorCode | None, expected: ErrorCode
-) -> None:
-    """Nodes of released versions send no code."""
-    response = httpx.Response(status, json={"error": message}, headers=sent.headers if sent else {})
-    assert error_code(response) == expected

@@ -1,8 +1,6 @@
 """A store of real processes is exported while it runs, and a new cluster continues from the export."""
 
-import json
 from collections.abc import Iterator
-from io import BytesIO
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +9,6 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.lang.errors import CallError
 from impl.cluster import local, settings
 from impl.cluster.client import Client, Unanswered
 from impl.cluster.creation import make
@@ -155,12 +152,3 @@ def test_an_export_fails_over_if_its_node_stops(tmp_path: Path) -> None:
     assert read(str(tmp_path / "file")).state == State()
     with (tmp_path / "file").open("wb") as out, pytest.raises(Unanswered, match="stopped before it finished"):
         fetch(Broken(99), out)  # type: ignore[arg-type]
-
-
-def test_an_export_from_an_earlier_version_fails_with_the_cause() -> None:
-    """Those nodes have no export route."""
-    answer = httpx.Response(404, content=json.dumps({"error": "there is nothing at this path"}))
-    client: Any = Broken(0)
-    client.persist = lambda *_, **__: answer
-    with pytest.raises(CallError, match="earlier version"):
-        fetch(client, BytesIO())

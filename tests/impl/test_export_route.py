@@ -2,11 +2,9 @@
 
 import asyncio
 from itertools import pairwise
-from types import SimpleNamespace
 from typing import Any
 
 import httpx
-import pytest
 from starlette.applications import Starlette
 
 from impl.services.store.export_lines import CHUNK_BYTES
@@ -43,31 +41,19 @@ def test_other_tasks_run_after_each_chunk() -> None:
 
 
 class Store:
-    """A fake leader whose state advances while it answers."""
-
-    def __init__(self, *released: str) -> None:
-        self.service = SimpleNamespace(released=released, applied=SimpleNamespace(state=machine.State()))
-
-    async def execute(self, operation: op.Operation, session: int, serial: int) -> None:
-        """Go through the log, which applies all earlier writes."""
-        assert self.service.released
-        self.service.applied = SimpleNamespace(state=LARGE)
+    """A fake leader."""
 
     def read(self, caller: Any) -> None:
-        """Do a read that other nodes confirm. Earlier versions do not support this."""
-        assert not self.service.released
+        """Do a read that other nodes confirm."""
         caller.answer(LARGE)
 
     def leader(self) -> None:
         """No other node leads."""
 
 
-@pytest.mark.parametrize("released", [(), ("n2",)], ids=["alike", "with an earlier version"])
-def test_an_export_has_all_writes_that_were_acknowledged_before_it(released: tuple[str, ...]) -> None:
-    """This also holds during a rolling upgrade."""
-
+def test_an_export_has_all_writes_that_were_acknowledged_before_it() -> None:
     async def run() -> bytes:
-        store: Any = Store(*released)
+        store: Any = Store()
         transport = httpx.ASGITransport(Starlette(routes=ExportRoute(store, {}).routes))
         async with httpx.AsyncClient(transport=transport, base_url="http://node") as client:
             assert (await client.get("/v1/export")).status_code == 200

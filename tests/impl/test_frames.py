@@ -43,7 +43,6 @@ async def write_frames(*between: bytes) -> list[bytes]:
     """The frames of a long message, and of short ones that are written while it is sent."""
     wire = Wire()
     writer = FrameWriter(wire)  # type: ignore[arg-type]  # it is all that is needed
-    writer.supports_chunks = True
     assert writer.write("long", LONG[:9], LONG[9:])
     for message in between:
         await asyncio.sleep(0)
@@ -162,18 +161,3 @@ def test_a_damaged_stream_never_yields_a_corrupt_long_message() -> None:
             await talk(Random(seed))
 
     asyncio.run(talk_often())
-
-
-def test_released_versions_get_a_long_message_in_one_frame() -> None:
-    """No other message can be sent until it is finished."""
-
-    async def talk() -> None:
-        wire = Wire()
-        writer = FrameWriter(wire)  # type: ignore[arg-type]  # it is all that is needed
-        writer.write("long", LONG)
-        assert writer.is_full()
-        while writer._stream_task:
-            await asyncio.sleep(0)
-        assert b"".join(wire.sent) == len(LONG).to_bytes(HEADER, "big") + LONG
-
-    asyncio.run(talk())

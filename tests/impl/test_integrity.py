@@ -237,7 +237,7 @@ def test_only_the_owner_of_a_database_may_read_it(tmp_path: Path) -> None:
     }
     disk.close()
     assert modes.pop("disk") == 0o700
-    assert len(modes) == 4
+    assert len(modes) == 3
     assert set(modes.values()) == {0o600}
 
 

@@ -15,8 +15,8 @@ from impl.cluster.identity import Identities
 from impl.cluster.introductions import Introductions
 from impl.network import messages as inbox
 from impl.network.addresses import Address
-from impl.network.frames import MAX_FRAME
-from impl.network.greetings import MAX_GREETING, VERSION
+from impl.network.frames import MAX_FRAME, FrameType, header
+from impl.network.greetings import LEVEL, MAX_GREETING, greeting, with_level
 from impl.network.links import Links
 from impl.network.peers import TRUSTING
 from impl.network.tls import Security
@@ -26,6 +26,7 @@ from specs.consensus.raft.snapshots import Message
 from tests.impl.store_nodes import CODEC
 
 VOTE = VoteReply(1, granted=True)
+TOO_OLD = "runs a version of Quorate that is too old to connect to this one: upgrade it too"
 
 
 @pytest.fixture(scope="module")
@@ -156,72 +157,56 @@ def test_a_node_connects_again_after_it_has_closed_all_connections(secured: dict
     asyncio.run(talk())
 
 
-@pytest.mark.parametrize("earlier", [True, False])
-def test_a_node_of_an_earlier_version_gets_only_messages_that_it_knows(
-    earlier: bool, secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Its handshake is a plain integer. Its version is forgotten when it disconnects."""
-    if earlier:
-        monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
+def test_the_handshake_is_that_of_the_last_release() -> None:
+    assert greeting("n1", None) == b"\x92\xcb\x3f\xf0\0\0\0\0\0\0\xa2n1"
+    assert with_level(b"\x80") == b"\x81\xa5level\x03"
+
+
+@pytest.mark.parametrize("introduction", [{}, {"level": LEVEL - 1}])
+def test_a_node_that_is_too_old_is_refused_in_both_directions(introduction: dict[str, int]) -> None:
+    """It could not decode every message, or would apply some entries differently."""
 
     async def talk() -> None:
-        async with pair(secured) as (first, second, _):
-            first.links._downgrade = lambda message, level: None if message == VOTE else message
-            await wait_until(lambda: second.links.connected() and bool(first.links.released) is earlier)
-            first.links.send("n2", "", VOTE)
-            first.links.send("n2", "", AppendEntries(1, 0, 0, (), 0))
-            await wait_until(lambda: len(second.heard) == 2 - earlier)
-            assert isinstance(second.heard[-1][2], AppendEntries)
-            await second.links.close()
-            await wait_until(lambda: not first.links.released)
+        peers = {
+            name: Address("127.0.0.1", port) for name, port in zip(("n1", "n2"), free_ports(2), strict=True)
+        }
+        new, old = (Listener(name, peers, Security(None, None)) for name in peers)
+        old.links._introduce = lambda frame_writer: frame_writer.introduce(CODEC.pack_plain(introduction))  # type: ignore[method-assign]
+        for listener in (new, old):
+            await listener.links.open(peers[listener.links.me])
+        try:
+            await wait_until(lambda: new.warnings().count(f"n2 {TOO_OLD}") == 2)
+            assert not new.links.connected()
+        finally:
+            await new.links.close()
+            await old.links.close()
 
     asyncio.run(talk())
 
 
-def test_a_node_of_an_earlier_version_is_disconnected_in_both_directions(
-    secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Its version is forgotten with its incoming connection, so it could be sent messages that it does not know."""
-    monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
-
-    async def talk() -> None:
-        async with pair(secured) as (first, second, _):
-            await wait_until(lambda: first.links.released)
-            second.links.set_peers({})
-            await wait_until(lambda: not first.links.released)
-            assert not first.links.connected()
-
-    asyncio.run(talk())
-
-
-@pytest.mark.parametrize("earlier", [True, False])
-def test_a_long_message_shows_liveness_and_is_not_resent_at_once(
-    earlier: bool, secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_long_message_shows_liveness_and_is_not_resent_at_once(secured: dict[str, Security]) -> None:
     """Each chunk shows that the sender is alive. The receiver gets time to reply, and keepalives in the meantime.
 
-    A short message passes between the chunks. It is dropped if the receiver does not support chunks.
+    A short message passes between the chunks.
     """
     command: Any = b"x" * (3 << 20)
     snapshot = AppendEntries(1, 0, 0, (Entry(1, command),), 0)
-    if earlier:
-        monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
         async with pair(secured) as (first, second, _):
             first.links.send("n2", "", snapshot)
             first.links.send("n2", "", VOTE)
             first.links.send("n2", "", snapshot)  # the first copy is still being sent
-            await wait_until(lambda: len(second.heard) == 2 - earlier)
+            await wait_until(lambda: len(second.heard) == 2)
             parts = second.signs
             assert parts >= 48
             first.links.send("n2", "", snapshot)
             await wait_until(lambda: second.signs > parts)
             first.links.send("n2", "", VOTE)
-            await wait_until(lambda: len(second.heard) == 3 - earlier)
+            await wait_until(lambda: len(second.heard) == 3)
             whole, vote = ("n1", "", snapshot), ("n1", "", VOTE)
-            assert second.heard == ([whole, vote] if earlier else [vote, whole, vote])
-            assert first.links.traffic.lost == 2 + earlier
+            assert second.heard == [vote, whole, vote]
+            assert first.links.traffic.lost == 2
 
     asyncio.run(talk())
 
@@ -267,23 +252,25 @@ def add_lengths(*frames: bytes) -> bytes:
     return b"".join(len(frame).to_bytes(4, "big") + frame for frame in frames)
 
 
-HELLO = CODEC.pack((VERSION, "n1"), tuple[int, str])
+INTRODUCTION = with_level(b"\x80")
+HELLO = add_lengths(greeting("n1", None)) + header(len(INTRODUCTION), FrameType.INTRODUCTION) + INTRODUCTION
 HOSTILE = {
     "a greeting that is too long": (
         (MAX_GREETING + 1).to_bytes(4, "big"),
         f"received a frame of {MAX_GREETING + 1} bytes",
     ),
     "a frame that is too long": (
-        add_lengths(HELLO) + (MAX_FRAME + 1).to_bytes(4, "big"),
+        HELLO + (MAX_FRAME + 1).to_bytes(4, "big"),
         f"received a frame of {MAX_FRAME + 1} bytes",
     ),
     "no greeting": (add_lengths(b"\x01"), "a greeting expected"),
     "HTTP": (b"GET / HTTP/1.1\r\n\r\n", "received a frame of 1195725856 bytes"),
     "another version": (add_lengths(CODEC.pack((99, "n1"), tuple[int, str])), "version 99"),
-    "an unknown name": (add_lengths(CODEC.pack((VERSION, "n9"), tuple[int, str])), "no peer named 'n9'"),
-    "my own name": (add_lengths(CODEC.pack((VERSION, "n2"), tuple[int, str])), "no peer named 'n2'"),
-    "an unknown message": (add_lengths(HELLO, b"\x92\xa0\x81\xa1X\x80"), "there is no 'X'"),
-    "a malformed message": (add_lengths(HELLO, b"\x92\xa0"), "invalid MessagePack"),
+    "the first release": (add_lengths(CODEC.pack((1, "n1"), tuple[int, str])), f"n1 {TOO_OLD}"),
+    "an unknown name": (add_lengths(greeting("n9", None)), "no peer named 'n9'"),
+    "my own name": (add_lengths(greeting("n2", None)), "no peer named 'n2'"),
+    "an unknown message": (HELLO + add_lengths(b"\x92\xa0\x81\xa1X\x80"), "there is no 'X'"),
+    "a malformed message": (HELLO + add_lengths(b"\x92\xa0"), "invalid MessagePack"),
 }
 
 
@@ -330,7 +317,7 @@ async def is_refused(address: Address, context: ssl.SSLContext | None) -> bool:
     """True if the peer closes the connection. With TLS 1.3, that shows only on the first read."""
     try:
         reader, writer = await asyncio.open_connection(address.host, address.port, ssl=context)
-        writer.write(add_lengths(HELLO, CODEC.pack(("", VOTE), tuple[str, Message])))
+        writer.write(HELLO + add_lengths(CODEC.pack(("", VOTE), tuple[str, Message])))
         return await reader.read(1) == b""
     except OSError:
         return True
@@ -354,7 +341,7 @@ def test_a_peer_without_a_valid_certificate_is_refused(secured: dict[str, Securi
             _, writer = await asyncio.open_connection(
                 address.host, address.port, ssl=secured["n2"].client, server_hostname="n2"
             )
-            writer.write(add_lengths(HELLO))
+            writer.write(HELLO)
             await wait_until(two.warnings)
             assert two.warnings() == ["the peer's certificate does not belong to n1"]
             assert two.heard == []

@@ -6,7 +6,6 @@ import pytest
 
 from impl.cluster.creation import LOCAL, free_ports
 from impl.network.addresses import Address
-from impl.network.greetings import VERSION
 from impl.network.tls import Security
 from impl.services.store.members import Joined, members
 from impl.services.store.roster import Roster
@@ -50,29 +49,6 @@ def test_a_joining_node_is_accepted_and_a_removed_one_is_notified() -> None:
             await wait_until(later.links.removed.is_set)
         finally:
             await later.links.close()
-            await first.links.close()
-
-    asyncio.run(run())
-
-
-def test_a_removed_node_of_an_earlier_version_blocks_no_features(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The store refuses newer features while a member runs an earlier version, but a removed node is no member."""
-    monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
-
-    async def run() -> None:
-        addresses = [Address(LOCAL, port) for port in free_ports(2)]
-        first = Listener("n1", {}, Security(None, None))
-        former = Listener("n3", {"n1": addresses[0]}, Security(None, None))
-        roster = Roster(NAMES, {})
-        roster.follow(members([ONE], [], 3, []), is_settled=True)
-        first.links.roster = roster
-        await first.links.open(addresses[0])
-        await former.links.open(addresses[1])
-        try:
-            await wait_until(former.links.removed.is_set)
-            assert not first.links.released
-        finally:
-            await former.links.close()
             await first.links.close()
 
     asyncio.run(run())

@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from impl.services.store.http import listed
 from impl.services.store.protocol import apply, encode_command
+from impl.services.store.sorted_keys import listed
 from specs.store import machine
 from specs.store import operations as op
 from specs.store.machine import Machine

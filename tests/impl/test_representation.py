@@ -238,7 +238,7 @@ def test_a_replaced_rule_of_the_state_machine_is_found(monkeypatch: pytest.Monke
     ("imports", "base"),
     [
         ("from specs.consensus.raft.server import RaftServer as Rules", "Rules[State]"),
-        ("from specs.consensus import raft_server", "raft_server.RaftServer"),
+        ("from specs.consensus.raft import server", "server.RaftServer"),
         ("import specs.consensus.raft.server", "specs.consensus.raft.server.RaftServer"),
     ],
 )

@@ -182,7 +182,7 @@ def test_the_torture_command_passes(tmp_path: Path) -> None:
     from checker.cli.app import group
 
     result = CliRunner().invoke(
-        group, ["torture", "--seconds", "40", "--folder", str(tmp_path / "torture"), "--seed", "3"]
+        group, ["cluster", "torture", "--seconds", "40", "--folder", str(tmp_path / "torture"), "--seed", "3"]
     )
     assert result.exit_code == 0, result.output
     assert "the client history is linearizable" in result.output

@@ -33,7 +33,17 @@ NODES = ("n1", "n2", "n3")
 @contextmanager
 def start_torture(folder: Path) -> Iterator[subprocess.Popen[str]]:
     """Start the command, and yield its process once all nodes are listening."""
-    command = [sys.executable, "-m", "checker", "torture", "--folder", str(folder), "--seconds", "600"]
+    command = [
+        sys.executable,
+        "-m",
+        "checker",
+        "cluster",
+        "torture",
+        "--folder",
+        str(folder),
+        "--seconds",
+        "600",
+    ]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             while not all(local.listens(folder, name) for name in NODES):
@@ -140,7 +150,9 @@ def test_a_cluster_that_does_not_recover_is_checked_and_does_not_pass(
     monkeypatch.setattr(Nemesis, "strike", strike)
     start = Clients.start
     monkeypatch.setattr(Clients, "start", lambda self: (histories.append(self.history), start(self)))
-    result = CliRunner().invoke(group, ["torture", "--folder", str(folder), "--seconds", "600", "--members"])
+    result = CliRunner().invoke(
+        group, ["cluster", "torture", "--folder", str(folder), "--seconds", "600", "--members"]
+    )
     assert result.exit_code == 3, result.output
     assert "no membership change happened" in result.output
     for words in ("0 of 600 s: 0 faults", "is linearizable", f"did not recover from `kills n2`: {reason}"):

@@ -1,9 +1,7 @@
 """The store's transactions are atomic, a failed one reports why, and malformed ones are rejected."""
 
-import asyncio
 import json
 from collections.abc import Callable
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -12,8 +10,6 @@ from starlette.exceptions import HTTPException
 from checker.cli.simulate_cluster import load_target
 from impl.services.store.json_values import condition_to_json
 from impl.services.store.protocol import REQUESTS, apply, encode_command
-from impl.services.store.roster import Roster
-from impl.services.store.server import StoreNode
 from impl.services.store.transactions import parse_transaction, transaction_response
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
@@ -187,18 +183,6 @@ def test_a_failed_transaction_reports_the_reason() -> None:
     }
 
 
-def test_nodes_that_cannot_read_a_transaction_never_get_one() -> None:
-    """The refusal names the nodes that must be upgraded."""
-    host: Any = SimpleNamespace(submit=None)
-    service: Any = SimpleNamespace(released={"n2": None, "n1": None})
-
-    async def ask() -> None:
-        await StoreNode(host, service, Roster({}, {})).execute(op.Transact((), (A,)), 0, 0)
-
-    with pytest.raises(HTTPException, match="upgrade n1, n2 first"):
-        asyncio.run(ask())
-
-
 # -- fences --
 
 FENCED = {
@@ -241,17 +225,6 @@ def test_a_fenced_read_goes_through_the_log() -> None:
 def test_a_malformed_fence_is_rejected(fence: Any) -> None:
     with pytest.raises(HTTPException, match="`fence` number 1"):
         parse_transaction({**FENCED, "fence": [fence]})
-
-
-def test_no_earlier_version_gets_a_fenced_transaction() -> None:
-    host: Any = SimpleNamespace(submit=None, peers_below=lambda level: {"n2", "n3"})
-    service: Any = SimpleNamespace(released={"n2": None})
-
-    async def ask() -> None:
-        await StoreNode(host, service, Roster({}, {})).execute(parse_transaction(FENCED), 0, 0)
-
-    with pytest.raises(HTTPException, match="upgrade n2, n3 first"):
-        asyncio.run(ask())
 
 
 # -- histories --

@@ -86,8 +86,8 @@ def test_a_torn_last_write_is_not_corruption(disk: SQLiteDisk) -> None:
     """After a power cut, any subset of that write's sectors may be on disk, even if the log has just restarted."""
     log = disk.path.with_name(LOG)
     torn, anew = log.with_name("torn"), 0
-    logs = [log.read_bytes()]
-    for number in range(25):
+    logs = []
+    for number in range(26):
         make_writes(disk, range(number, number + 1))
         logs.append(log.read_bytes())
     for before, after in pairwise(logs):
@@ -163,7 +163,7 @@ def test_a_log_that_could_not_be_checkpointed_is_still_needed(tmp_path: Path) ->
         disk.close()
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
-    assert {file.name for file in tmp_path.iterdir()} == {"node.db", LOG, "node.db-needs-wal", WRITE_COUNT}
+    assert {file.name for file in tmp_path.iterdir()} == {"node.db", LOG, WRITE_COUNT}
     again = SQLiteDisk(tmp_path)
     assert again.load() == {"a": b"1" * 100_000}
     again.close()

@@ -220,8 +220,7 @@ def test_a_client_reports_why_its_watch_ended() -> None:
     """Either the store never had the revision, or no node answers."""
     with pytest.raises(Refused, match="never had"):
         next(iter(make_client(Nodes(httpx.Response(422, json={"error": "has never had 5"})), 5)))
-    earlier = httpx.Response(404, json={"error": "Not Found"})
-    nodes = Nodes(earlier)
+    nodes = Nodes(httpx.Response(503, json={"error": "there is no leader"}))
     nodes.patience_s = 0.1
     with pytest.raises(Unanswered, match="0 of 2 nodes run"):
         next(iter(make_client(nodes, 5)))

@@ -161,7 +161,6 @@ def schemas(data: Any) -> list[Any]:
 
 
 def test_an_unknown_path_has_an_error_code() -> None:
-    """The message keeps the prefix that released clients read."""
     answer = send_request("store", "GET", "/v1/nothing")
     assert (answer.status_code, answer.headers["Quorate-Error"]) == (404, "unknown-path")
     assert answer.json()["error"].startswith("there is nothing at this path")

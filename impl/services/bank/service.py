@@ -162,7 +162,7 @@ class BankService(Service):
                 refused.caller.answer(self.outcomes[refused.instance])
             elif refused.caller:
                 refused.caller.refuse(done=None)
-        marker = None if self.released else self.forgetting.next_end()
+        marker = self.forgetting.next_end()
         return () if marker is None else [Input(marker, Request(self.command(marker)))]
 
 

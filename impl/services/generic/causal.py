@@ -17,7 +17,6 @@ from checker.lang.values import number_of
 from impl.codec import BYTES, TEXT, Conversion
 from impl.http.requests import MAX_BODY
 from impl.monitoring.metrics import Vitals
-from impl.network.greetings import Level
 from impl.node import Instance
 from impl.services.assembly import Assembly, NodeConfig, States, select_layered, with_growing_tables
 from impl.services.generic.key_value import Copy, KeyValueApi
@@ -90,13 +89,8 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     parts = api.assemble(
         CausalReplica, without_ids, concurrent=True, conversions=sorts | tables, delays=delays
     )
-    # Earlier versions send no schema.
-    return evolve(parts, schema=None, downgrade=withhold_snapshots, is_redundant=is_redundant)
-
-
-def withhold_snapshots(message: Any, level: int) -> Any:
-    """Drop the messages that a replica of an earlier version cannot decode. It catches up once it is upgraded."""
-    return None if isinstance(message, Snapshot) and level < Level.CAUSAL_SNAPSHOTS else message
+    # Released nodes send no schema, and would be refused if this one had any.
+    return evolve(parts, schema=None, is_redundant=is_redundant)
 
 
 def is_redundant(message: Any, large: Any) -> bool:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from checker.lang.errors import CallError
 from impl.cluster import settings
-from impl.cluster.client import Client, Unanswered, error_message, is_unknown_path
+from impl.cluster.client import Client, Unanswered, error_message
 from impl.cluster.node_config import build_node_config
 from impl.services.assembly import Export, States
 from impl.services.generic.routes import REPLICA
@@ -36,7 +36,7 @@ def fetch_merged(folder: Path) -> machine.State:
 
     Raises:
         Unanswered: if too few nodes answer to guarantee that.
-        CallError: if the service cannot be exported, or a node runs an earlier version.
+        CallError: if the service cannot be exported.
     """
     cluster = settings.read(folder)
     parts = assemble(cluster.service, build_node_config(folder, cluster, next(iter(cluster.nodes))))
@@ -51,13 +51,6 @@ def fetch_merged(folder: Path) -> machine.State:
         except Unanswered:
             silent.append(name)
             continue
-        if is_unknown_path(response):
-            raise CallError(
-                "export/earlier-version",
-                f"{name} does not support export",
-                why="It runs an earlier version of Quorate.",
-                instead="Stop the nodes, and read their folders with --from-folder; or upgrade them first.",
-            )
         if not response.is_success:
             raise Unanswered(f"{name}: {error_message(response)}", done=False)
         nodes.append(parts.codec.unpack(response.content, hint))

@@ -19,8 +19,6 @@ from impl.http.names import MAX_IN_URL, name_too_long, quote_name
 from impl.services.store.json_values import condition_to_json, value_to_json
 from specs.store.operations import Condition, Fence
 
-CHANGED = "not done: the entry has changed"
-
 
 @define
 class Session:
@@ -67,20 +65,10 @@ class StoreClient(Client):
         """Write a key. The status is 412 if `revision` is given and does not match. With `lease_ms`, the key
         expires.
         """
-        if lease_ms is None:
-            return self.ask(
-                "PUT", f"/v1/kv/{quote_name(key)}", content=value, headers=_revision_header(revision)
-            )
-        # Use a transaction: earlier versions reject it, whereas they would ignore a lease on a PUT.
-        conditions = [] if revision is None else [Condition(key, revision)]
-        response = self.transact(conditions, {key: value}, lease_ms=lease_ms)
-        if response.status_code not in {200, 412}:
-            return response
-        body = response.json()
-        if response.is_success:
-            return httpx.Response(200, json={"revision": body["revision"]})
-        conflict = {"error": CHANGED, "revision": body["failed"][0]["revision"]}
-        return httpx.Response(412, json=conflict)
+        query = "" if lease_ms is None else f"?lease_ms={lease_ms}"
+        return self.ask(
+            "PUT", f"/v1/kv/{quote_name(key)}{query}", content=value, headers=_revision_header(revision)
+        )
 
     def delete(self, key: str, revision: int | None = None) -> httpx.Response:
         """Delete a key. The status is 412 if `revision` is given and does not match."""
@@ -121,9 +109,9 @@ class StoreClient(Client):
             "delete": delete,
             "get": get,
         }
-        if fences:  # earlier versions reject the field, even if it is empty
+        if fences:
             body["fence"] = [{"lock": each.lock, "token": each.token} for each in fences]
-        return self.ask("POST", "/v1/transactions", json=body, newer=True)
+        return self.ask("POST", "/v1/transactions", json=body)
 
     def add(self, counter: str, amount: int) -> httpx.Response:
         """Add to a counter."""
@@ -142,7 +130,7 @@ class StoreClient(Client):
         self, collection: str, prefix: str = "", after: str = "", limit: int = 1000
     ) -> httpx.Response:
         """List the items of `kv`, `locks` or `counters` whose names start with `prefix` and sort after `after`."""
-        return self.persist("GET", f"/v1/{collection}?{page_query(prefix, after)}&limit={limit}", newer=True)
+        return self.persist("GET", f"/v1/{collection}?{page_query(prefix, after)}&limit={limit}")
 
     # -- sessions --
 

@@ -4,8 +4,7 @@ from typing import IO, Any
 
 import httpx
 
-from checker.lang.errors import CallError
-from impl.cluster.client import Client, error_message, is_unknown_path
+from impl.cluster.client import Client, error_message
 from impl.services.store.export_file import Progress, ProgressStream, copy
 from impl.services.store.export_route import PATH
 
@@ -18,18 +17,10 @@ def fetch(client: Client, out: IO[bytes], progress: Progress = lambda part: None
 
     Raises:
         Unanswered: if no node sent a complete export.
-        CallError: if the nodes do not support exports.
     """
     for _ in range(MAX_ATTEMPTS if out.seekable() else 1):
-        response = client.persist("GET", PATH, newer=True, stream=True)
+        response = client.persist("GET", PATH, stream=True)
         try:
-            if is_unknown_path(response):
-                raise CallError(
-                    "export/earlier-version",
-                    "the nodes of this cluster do not support export",
-                    why="The nodes run an earlier version of Quorate.",
-                    instead="Stop them, and read their folders with --from-folder; or upgrade them first.",
-                )
             if not response.is_success:
                 raise client.unanswered(error_message(response), done=False)
             stream = ProgressStream(response.iter_bytes(), progress)

@@ -8,8 +8,8 @@
     {"sha256": "..."}
 
 The header holds the state's scalar fields. Bytes that are not UTF-8 are written as `{"base64": ...}`. Fields with
-default values are omitted, so earlier versions can read any export that does not use newer fields. The last line
-holds the SHA-256 of all preceding lines. `impl.services.store.export_file` handles the files.
+default values are omitted. The last line holds the SHA-256 of all preceding lines.
+`impl.services.store.export_file` handles the files.
 """
 
 import json

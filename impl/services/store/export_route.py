@@ -16,7 +16,6 @@ from impl.http.application import ExactRoute
 from impl.http.requests import query_parameters
 from impl.services.store.export_lines import build_header, lines
 from impl.services.store.server import StoreNode
-from specs.store import operations as op
 from specs.store.machine import State
 
 PATH = "/v1/export"
@@ -51,11 +50,6 @@ class ExportRoute:
         Raises:
             Refused: if this node is not the leader.
         """
-        if self._store.service.released:
-            # Earlier versions cannot confirm leadership, so the read goes through the log.
-            await self._store.execute(op.Get(""), 0, 0)
-            applied: State = self._store.service.applied.state
-            return applied
         pending = Pending(self._store.leader)
         self._store.read(pending)
         state: State = await pending.future

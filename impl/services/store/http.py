@@ -50,7 +50,6 @@ from impl.http.requests import (
 )
 from impl.services.store.changes import Changes
 from impl.services.store.sorted_keys import SortedKeys
-from impl.services.store.sorted_keys import listed as listed  # keeps the import path of earlier releases
 from impl.services.store.transactions import MAX_LEASE_MS, parse_transaction, transaction_response
 from specs.store import operations as op
 from specs.store.machine import MAX_COUNT
@@ -141,7 +140,7 @@ class Store:
           - name: lease_ms
             in: query
             schema: {type: integer, minimum: 1, maximum: 2592000000}
-            description: "expire the key after this many milliseconds unless it is written again; earlier versions ignore this"
+            description: "expire the key after this many milliseconds unless it is written again"
         responses:
           200: {description: done, fields: {revision: integer}}
           412: {description: the revision does not match, fields: {error: string, revision: integer}}
@@ -280,7 +279,7 @@ class Store:
                 {key: &text {type: string}, value: *text, base64: *text, revision: {type: integer}, exists: {type: boolean}}
           fence:
             type: array
-            description: "locks that must be held, unexpired, with these tokens; earlier versions reject this field"
+            description: "locks that must be held, unexpired, with these tokens"
             items: {type: object, required: [lock, token], properties: {lock: *text, token: {type: integer, minimum: 1}}}
           put:
             type: array

@@ -1,7 +1,7 @@
 """Advances the log's clock so that keys expire even when there are no writes.
 
 Only requests advance that clock, so the leader proposes one when the next lease is due. The request is a
-read, which earlier versions also understand. No such requests are made while there are no leases.
+read. No such requests are made while there are no leases.
 """
 
 import asyncio

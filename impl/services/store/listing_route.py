@@ -1,7 +1,4 @@
-"""HTTP routes that list locks and counters.
-
-They add no operation to the log, so they work while other nodes run an earlier version.
-"""
+"""HTTP routes that list locks and counters."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable

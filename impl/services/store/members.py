@@ -73,7 +73,7 @@ def size_of(command: Any) -> int:
 
 
 def _to_data(command: Any) -> Any:
-    """Encode a command. A client request stays raw bytes, the only form that earlier versions understand."""
+    """Encode a command. A client request stays raw bytes."""
     if type(command) is bytes:
         return command
     return {

@@ -234,12 +234,6 @@ class Membership:
             HTTPException: (409) if the change is not possible.
             Refused: if this node lost leadership or the outcome is unknown.
         """
-        if released := self._store.service.released:
-            names = ", ".join(sorted(released))
-            raise HTTPException(
-                409,
-                f"not done: {names} runs an earlier version, which does not support membership changes. Upgrade it first",
-            )
         new = change(self._roster.members)
         await self._check_quorum(new.voters, stopping)
         deadline = asyncio.get_running_loop().time() + RESPONSE_TIMEOUT_S

@@ -106,7 +106,7 @@ def decode_command(command: bytes) -> op.Request:
 
 
 NO_OP = encode_command(op.Get(""), read_ms=0, clock=0)
-"""A no-op command that earlier versions also understand."""
+"""A command that changes nothing."""
 
 decode_cached = lru_cache(maxsize=10_000)(decode_command)
 """Cached decoding for short commands. Each is applied twice: when it commits and when it is compacted."""

@@ -43,7 +43,7 @@ from specs.consensus.raft.server import (
 )
 from specs.consensus.raft.server import Node as NodeId
 from specs.consensus.raft.snapshots import Compaction
-from specs.consensus.raft.store import Candidacy, StoreState
+from specs.consensus.raft.store import StoreState
 from specs.consensus.raft.transfer import Handover, Transfer
 from specs.store.machine import State
 
@@ -149,8 +149,6 @@ class Replicated(Service):
         for read in reads:  # the read index is committed, so it has been applied
             read.answer(self.applied.state)
         elections = [Input("", Timeout(Timer.ELECTION))] if should_campaign else []
-        if self.released and any(step.event == Timeout(Timer.ELECTION) for step in batch.steps):
-            elections.append(Input("", Timeout(Candidacy.AT_ONCE)))
         if not batch.steps:
             return []  # the timers are not set, so firing them again would loop forever
         return [*elections, *heartbeats(server, self._sent), *self._compactions(server)]
@@ -173,8 +171,8 @@ class Replicated(Service):
         return [Input("", Timeout(Transfer.TRANSFER))]
 
     def _others_can_serve(self) -> bool:
-        """True if the other connected voters form a majority on their own and support leadership transfer."""
-        if self._roster is None or self.released:
+        """True if the other connected voters form a majority on their own."""
+        if self._roster is None:
             return False
         names, voters, connected = self._roster.names, self._roster.members.voters, self.connected()
         return 2 * sum(names.get(node) in connected for node in voters - {self._node.me}) > len(voters)

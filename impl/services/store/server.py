@@ -1,20 +1,15 @@
 """A running store node: connects the HTTP routes to Raft and the state machine."""
 
 import asyncio
-from collections.abc import Collection
 from contextlib import suppress
 from functools import partial
 from random import SystemRandom
 from typing import Any, cast
 
-from starlette.exceptions import HTTPException
-
-from checker.lang import Timeout, evolve
+from checker.lang import Timeout
 from impl.calls import Caller, Pending, Refused, submit
 from impl.host import Busy, Host
-from impl.network.greetings import Level
 from impl.node import Input
-from impl.services.store.compatibility import list_kept_leases
 from impl.services.store.leadership import MonitoredService
 from impl.services.store.lease_timer import LeaseTimer, read_clock
 from impl.services.store.protocol import encode_command
@@ -49,7 +44,7 @@ async def prepare_shutdown(host: Host) -> None:
 async def transfer_leadership(host: Host) -> None:
     """If this node is the leader, transfer leadership and wait until that completes or times out."""
 
-    if not is_leader(host.node) or host.service.released or len(server_of(host.node).match_index) == 1:
+    if not is_leader(host.node) or len(server_of(host.node).match_index) == 1:
         return
     with suppress(TimeoutError, Busy):  # a halted node accepts no input
         async with asyncio.timeout(TRANSFER_TIMEOUT_S):
@@ -57,18 +52,6 @@ async def transfer_leadership(host: Host) -> None:
             host.submit(Input("", Timeout(Transfer.TRANSFER)))
             while is_leader(host.node):
                 await asyncio.sleep(0.005)
-
-
-def require_upgraded(outdated: Collection[str], feature: str) -> None:
-    """Check that no connected node is too old to decode a request.
-
-    Raises:
-        HTTPException: (503) if `outdated` names any.
-    """
-    if outdated:
-        raise HTTPException(
-            503, f"not done: upgrade {', '.join(sorted(outdated))} first, which cannot read {feature}"
-        )
 
 
 class StoreNode:
@@ -84,28 +67,15 @@ class StoreNode:
         service.on_applied = LeaseTimer(host, lambda: service.applied.state, self._clock).reschedule
 
     async def execute(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
-        """Execute an operation. Reads bypass the log if all nodes support that.
+        """Execute an operation. Reads bypass the log.
 
         Raises:
             Refused: if the request is rejected or times out.
         """
-        if is_read(operation, session) and not self.service.released:
+        if is_read(operation, session):
             pending = Pending(self.leader)
             self.read(pending)
             return perform(await pending.future, operation)[1]
-        if isinstance(operation, op.Transact):
-            require_upgraded(self.service.released, "transactions or key leases")
-        if isinstance(operation, op.Fenced):
-            require_upgraded(self.host.peers_below(Level.FENCES), "transactions that depend on a lock")
-        if (keys := list_kept_leases(operation)) and (outdated := self.host.peers_below(Level.KEPT_LEASES)):
-            if isinstance(operation, op.Transact) and not any(
-                x in self.service.applied.state.ends for x in keys
-            ):
-                operation = evolve(
-                    operation, writes=tuple(evolve(x, lease_ms=max(0, x.lease_ms)) for x in operation.writes)
-                )
-            else:
-                require_upgraded(outdated, "writes that keep the expiry of a key")
         pending = Pending(self.leader)
         self.write(operation, pending, session, serial)
         answer: op.Answer = await pending.future

@@ -10,7 +10,6 @@ from impl.node import Node
 from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.store import http
 from impl.services.store.commit_guard import CommitGuard
-from impl.services.store.compatibility import downgrade_message
 from impl.services.store.digests import DIGEST, OMITTED
 from impl.services.store.export_route import ExportRoute
 from impl.services.store.leadership import Leadership, MonitoredService
@@ -75,7 +74,6 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
         deferrable_timers={Timer.ELECTION},
         heartbeat=Timer.HEARTBEAT,
         application=app,
-        downgrade=downgrade_message,
         leave=prepare_shutdown,
         runs=SnapshotServer,
         roster=roster,

@@ -8,7 +8,7 @@ from typing import Any
 
 import httpx
 
-from impl.cluster.client import error_message, is_unknown_path
+from impl.cluster.client import error_message
 from impl.http.names import quote_name
 from impl.services.store.client import StoreClient
 
@@ -109,7 +109,7 @@ class Watching:
             forgotten[url] = response.json()["revision"]
             if len(forgotten) == len(self._urls):
                 raise Forgotten(self.revision or 0, min(forgotten.values()))
-        elif response.status_code < 500 and not is_unknown_path(response):
+        elif response.status_code < 500:
             raise Refused(error_message(response))
 
 
