@@ -14,7 +14,6 @@ from checker.checking.accepted import apply_acceptance
 from checker.checking.caveats import with_packages
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import skip_consistency_models
-from checker.checking.task import checks_of as checks_of  # re-exported for backward compatibility
 from checker.checking.whole_check import check_with_recheck
 from checker.engine.reference.watchdog import with_watchdog
 from checker.engine.search.budget import Budget, ProgressSink
@@ -32,12 +31,10 @@ from checker.frontend.declared import Declaration
 from checker.frontend.processes import is_lowering_obstacle
 from checker.frontend.reader import has_processes
 from checker.lang.errors import Problem, SpecError
-from checker.lang.former_names import declared_names
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.proof import MethodChoice, ProofSink
 from checker.result.result import Result
-from checker.result.stable_names import with_current_names, with_former_names
 
 
 def _publish[**P](run: Callable[P, Result]) -> Callable[P, Result]:
@@ -47,7 +44,7 @@ def _publish[**P](run: Callable[P, Result]) -> Callable[P, Result]:
     def public(*args: P.args, **kwargs: P.kwargs) -> Result:
         model = args[0] if args else kwargs["model"]
         cls = type(model.model if isinstance(model, Declaration) else model)
-        return apply_acceptance(with_former_names(run)(*args, **kwargs), cls)
+        return apply_acceptance(run(*args, **kwargs), cls)
 
     return public
 
@@ -118,7 +115,7 @@ def check(
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     options = CheckOptions(
-        properties=_current_names(model, properties),
+        properties=properties,
         lemmas=lemmas,
         search=search,
         budget=Budget(max_states, max_depth, timeout_s, memory_gib),
@@ -141,7 +138,6 @@ def check(
     return _remember(model, check_with_recheck(model, options, larger_bounds, before_recheck))
 
 
-@with_former_names
 @with_watchdog
 def simulate(
     model: Model[Any],
@@ -167,7 +163,7 @@ def simulate(
     so it does not count distinct states.
     """
     options = CheckOptions(
-        properties=_current_names(model, properties),
+        properties=properties,
         lemmas=lemmas,
         budget=Budget(timeout_s=timeout_s, memory_gib=memory_gib),
         seed=seed,
@@ -259,20 +255,18 @@ def prove(
     return _remember(model, attempt())
 
 
+def _unpublish[**P](public: Callable[P, Result]) -> Callable[P, Result]:
+    run: Callable[P, Result] = vars(public)["__wrapped__"]
+    return run
+
+
 def _without_recheck[**P](run: Callable[P, Result]) -> Callable[P, Result]:
     return cast("Callable[P, Result]", partial(cast(Any, run), larger_bounds=False))
 
 
-# Quorate's own code matches results with declarations, and asks for a recheck if it wants one, so it calls these.
-check_model = _without_recheck(with_current_names(check))
-simulate_model = with_current_names(simulate)
-prove_model = with_current_names(prove)
-
-
-def _current_names(model: Model[Any] | Declaration, names: Sequence[str] | None) -> Sequence[str] | None:
-    if names is None:
-        return None
-    return declared_names(type(model.model if isinstance(model, Declaration) else model), names)
+# Quorate's own code asks for a recheck if it wants one, and accepts gaps itself, so it calls these.
+check_model = _without_recheck(_unpublish(check))
+prove_model = _unpublish(prove)
 
 
 recent: list[Result] = []

@@ -11,7 +11,7 @@ if __name__ == "__main__" and not sys.flags.safe_path:
     sys.path.append(sys.path.pop(0))
 
 from importlib import import_module
-from importlib.util import find_spec, module_from_spec, spec_from_file_location
+from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from typing import Any
 
@@ -44,13 +44,6 @@ def main() -> None:
 
 
 def __getattr__(name: str) -> Any:
-    if name == "pytest_plugin":  # the entry point of an editable installation of 0.3.0 or earlier
-        is_installed = find_spec("_quorate_pytest") is not None
-        return (
-            import_module("_quorate_pytest")
-            if is_installed
-            else _by_path("checker.pytest_support.standalone_plugin")
-        )
     # Tools probe modules for attributes such as `__wrapped__`; that must not import anything.
     if name == "__all__" or not name.startswith("_"):
         public = import_module("checker.library.public_names")

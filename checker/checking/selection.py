@@ -10,7 +10,6 @@ from checker.frontend.declared import FAIRNESS, STEPS, Declaration, Property, Re
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.consistency import list_consistency_models, without_consistency_models
 from checker.lang.errors import CallError, suggestion
-from checker.lang.former_names import declared_names
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 
 
@@ -39,7 +38,6 @@ def select(
     if names is None:
         properties = (*declaration.properties, *added)
         return Selection(properties, declaration.temporal, declaration.refinements, deadlock, notes)
-    names = declared_names(type(declaration.model), names)
     states = {prop.name: prop for prop in (*declaration.properties, *declaration.lemmas)}
     temporal = {prop.name: prop for prop in declaration.temporal}
     refinements = {refinement.name: refinement for refinement in declaration.refinements}

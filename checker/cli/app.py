@@ -51,13 +51,6 @@ SECTIONS = {
 
 COMMANDS = {name: target for section in SECTIONS.values() for name, target in section.items()}
 
-ALIASES = {
-    "compare": "checker.cli.matrix",
-    "sim": "checker.cli.simulate_cluster",
-    "torture": "checker.cli.torture",
-}
-"""Former command names. They keep working, but help and suggestions omit them."""
-
 CLUSTER_COMMANDS = ("cluster", "kv", "counter", "lock", "transfer")
 """Commands that act on a running cluster, so an interrupted one may already have taken effect."""
 
@@ -78,12 +71,12 @@ class LazyGroup(click.Group):
     """A command group that imports each subcommand on first use."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """Return the visible command names, in the order of --help."""
+        """Return the command names, in the order of --help."""
         return list(COMMANDS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """Import the command with this name or alias; return None if there is none."""
-        target = (COMMANDS | ALIASES).get(cmd_name)
+        """Import the command with this name; return None if there is none."""
+        target = COMMANDS.get(cmd_name)
         return None if target is None else _import_command(target)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -102,7 +95,7 @@ class LazyGroup(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Resolve the command named by the first argument, suggesting a similar name if it is unknown."""
         name = args[0]
-        if name not in COMMANDS | ALIASES and not name.startswith("-"):
+        if name not in COMMANDS and not name.startswith("-"):
             from checker.lang.errors import nearest
 
             raise click.UsageError(f"there is no command `{name}`: {nearest(name, COMMANDS)}", ctx)

@@ -99,10 +99,9 @@ class _CheckCommand(options.GroupedCommand):
     help="Resume the search in DIR. SPEC and its constants are read from DIR.",
 )
 @options.ray
-@options.option_with_alias(
+@click.option(
     "--ray-workers",
     "ray_workers",
-    alias="--keepers",
     type=options.POSITIVE,
     metavar="N",
     help="With --ray: the number of worker processes. [default: one on each machine]",

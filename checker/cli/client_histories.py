@@ -34,7 +34,7 @@ def check_objects(
 ) -> tuple[str | None, int]:
     """Check the history of each type of object against a consistency model. Returns as `check_client_history`."""
     from checker.lang.errors import Location
-    from checker.tools.history import Budget, judge
+    from checker.tools.history import Budget, check_history
     from checker.tools.history.events import pair_events, parse_event
 
     unknown, is_vacuous = None, strict
@@ -42,7 +42,9 @@ def check_objects(
         parsed = [
             parse_event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)
         ]
-        result = judge(pair_events(parsed).operations, object=name, model=model, budget=Budget(seconds))
+        result = check_history(
+            pair_events(parsed).operations, object=name, model=model, budget=Budget(seconds)
+        )
         if result.holds and not result.warnings:
             is_vacuous = False
         if result.holds or result.says_nothing:

@@ -19,10 +19,9 @@ PORT = 8410
 @click.command("explore", cls=Command, short_help="Step through a spec in the browser.")
 @click.argument("spec", required=False)
 @options.constants
-@options.option_with_alias(
+@click.option(
     "--load-trace",
     "trace_file",
-    alias="--trace",
     type=click.Path(dir_okay=False),
     metavar="FILE",
     help="Open the trace that `quorate check --save-trace FILE` wrote.",

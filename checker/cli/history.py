@@ -61,10 +61,9 @@ def command() -> None:
     "check", cls=Command, short_help="Check whether a correct system could produce this history."
 )
 @click.argument("file", type=click.Path(dir_okay=False, allow_dash=True))
-@options.option_with_alias(
+@click.option(
     "--consistency",
     "model",
-    alias="--model",
     type=ConsistencyChoice(MODELS),
     metavar="MODEL",
     default="linearizable",
@@ -146,7 +145,7 @@ def check(
     from checker.cli.report_files import check_writable
     from checker.cli.watch import listening, read_in_time
     from checker.report.history import render, render_json
-    from checker.tools.history import Budget, judge, read_history
+    from checker.tools.history import Budget, check_history, read_history
 
     if picture is not None and not picture.endswith((".svg", ".html", ".htm")):
         raise click.UsageError(f"--picture {picture}: the name has to end in .svg or .html")
@@ -155,7 +154,7 @@ def check(
         check_writable("--picture", picture)
     with listening() as watch:
         history = read_in_time(lambda: read_history(file), timeout, watch)
-        result = judge(
+        result = check_history(
             history,
             model=model,
             object=kind,

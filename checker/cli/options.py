@@ -70,13 +70,6 @@ class GroupedCommand(Command):
                     formatter.write_dl(rows)
 
 
-def option_with_alias(option: str, name: str, *, alias: str, **settings: Any) -> Callable[[F], F]:
-    """Declare an option with a second spelling that --help omits. Both spellings set the parameter `name`."""
-    visible = click.option(option, name, **settings)
-    hidden = click.option(alias, name, **settings, hidden=True)
-    return lambda command: visible(hidden(command))
-
-
 spec: Callable[[F], F] = click.argument("spec")
 
 constants: Callable[[F], F] = click.option(
@@ -133,15 +126,9 @@ strict_bounds: Callable[[F], F] = click.option(
 )
 
 
-class _EngineChoice(click.Choice):  # type: ignore[type-arg]  # older versions of click take no argument
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        """Accept the former name too, without listing it."""
-        return super().convert("asyncio" if value == "tables" else value, param, ctx)
-
-
 engine: Callable[[F], F] = click.option(
     "--engine",
-    type=_EngineChoice(["auto", "python", "native", "asyncio"]),
+    type=click.Choice(["auto", "python", "native", "asyncio"]),
     default="auto",
     show_default=True,
     help="`python` runs the spec in CPython, `native` as compiled C. `auto` starts with `python` and changes to "
@@ -212,10 +199,9 @@ ray: Callable[[F], F] = click.option(
 )
 plain_form: Callable[[F], F] = _format_option(["text", "json"])
 
-trace: Callable[[F], F] = option_with_alias(
+trace: Callable[[F], F] = click.option(
     "--save-trace",
     "trace_file",
-    alias="--trace",
     type=click.Path(dir_okay=False),
     metavar="FILE",
     help="Write the first counterexample to FILE, for `quorate replay`; with --witnesses, otherwise the first witness. "

@@ -87,7 +87,7 @@ def command(
     This finds violations but proves nothing.  A property without a violation gets the verdict `sampled`, and the
     exit code is 3.
     """
-    from checker.api import simulate_model
+    from checker.api import simulate
     from checker.cli.output import Destination
     from checker.cli.watch import watching
     from checker.lang.guesses import restart_if_outgrown
@@ -112,7 +112,7 @@ def command(
         )
         ctx.exit(destination.write(_simulate_with_ray(ray, spec, constants, remote)))
     with watching() as watch, announcing_obstacles():
-        result = simulate_model(
+        result = simulate(
             model,
             behaviours=behaviours,
             depth=depth,

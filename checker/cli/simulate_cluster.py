@@ -45,7 +45,7 @@ UNDECIDED = Gap("the check of the client history ran out of time", "Inject fewer
 UNSEEDED = Gap("nodes cannot start in the model's initial state", USE_THE_MODEL)
 
 
-@click.command("sim", cls=Command, short_help="Test a cluster under faults, in simulated time.")
+@click.command("simulate", cls=Command, short_help="Test a cluster under faults, in simulated time.")
 @click.argument("subject", default="store")
 @options.constants
 @click.option("--runs", type=options.POSITIVE, default=1000, show_default=True, help="The number of runs.")

@@ -47,10 +47,9 @@ if TYPE_CHECKING:
 @options.timeout
 @options.memory
 @options.plain_form
-@options.option_with_alias(
+@click.option(
     "--save-trace",
     "trace_file",
-    alias="--trace",
     type=click.Path(dir_okay=False),
     metavar="FILE",
     help="Write the behaviour that explains the log, or as much of it as possible, for `quorate replay`.",

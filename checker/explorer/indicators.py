@@ -12,7 +12,6 @@ from checker.explorer.simulator import Simulator, TraceState
 from checker.frontend.declared import Property
 from checker.frontend.display.show import show
 from checker.lang.errors import CallError, suggestion
-from checker.lang.former_names import declared_name
 
 
 def build_indicators(
@@ -53,7 +52,6 @@ def explain_status(simulator: Simulator, states: Sequence[TraceState], name: str
     if name == DEADLOCK:
         lines = explain_deadlock(declaration, states[-1].state)
         return {"said": "Deadlock: no step is enabled, and this state is not final.", "lines": lines}
-    name = declared_name(type(declaration.model), name)
     properties = {prop.name: prop for prop in declaration.properties}
     if name not in properties:
         raise CallError(

@@ -7,7 +7,6 @@ from enum import Enum
 from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
 from typing import Any
 
-from checker.lang.former_names import aliases_in
 from checker.lang.introspection import own_attributes
 from checker.lang.model import Choice
 from checker.lang.owners import is_generated, is_user_class
@@ -31,10 +30,7 @@ def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
     """Yield the methods and values that a class itself defines, excluding fields and anything Python, attrs
     or `Sort` adds.
     """
-    aliases = aliases_in(cls)
     for name, value in own_attributes(cls).items():
-        if name in aliases:
-            continue
         function = strip_wrappers(value)
         if isinstance(function, FunctionType):
             if not is_generated(function):

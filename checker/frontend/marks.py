@@ -12,10 +12,9 @@ from typing import Any, get_args, get_origin
 from checker.lang import source
 from checker.lang.closures import capture
 from checker.lang.errors import Errors, SpecError
-from checker.lang.former_names import LIBRARY, aliases_in, former_names, link_names
 from checker.lang.hints import field_hints, function_hints
 from checker.lang.introspection import signature
-from checker.lang.model import ROLE, Kind, Role, is_requirement
+from checker.lang.model import ROLE, Kind, Role
 from checker.lang.processes import Service
 from checker.lang.temporal import Always, Formula, Now
 from checker.lang.wrappers import method_of, strip_wrappers
@@ -34,7 +33,6 @@ def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
 
     Given `errors`, adds the mistakes there instead, and leaves those methods out.
     """
-    link_names(cls, is_requirement)  # again, since a class decorator may have added an override
     found = Errors() if errors is None else errors
     for owner in reversed(cls.__mro__):
         for name, value in vars(owner).items():
@@ -54,15 +52,10 @@ def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
 def roles_in(cls: type[Any]) -> dict[str, Role]:
     """Return the role of each marked method, without validating the methods. Use it for a declared class."""
     roles, values = dict[str, Role](), dict[str, Any]()
-    aliases = aliases_in(cls)
-    # Names that a user's class has for something other than the library's property.
-    taken = {name for name, former in former_names(cls).items() if former not in aliases}
     for owner in reversed(cls.__mro__):
         values |= vars(owner)
-        marked = {name: role for name, value in vars(owner).items() if (role := role_of(value)) is not None}
-        is_library = owner.__module__.startswith(LIBRARY)
-        roles |= {name: role for name, role in marked.items() if not (is_library and name in taken)}
-    unmarked = {*getattr(cls, UNMARKED, ()), *aliases}
+        roles |= {name: role for name, value in vars(owner).items() if (role := role_of(value)) is not None}
+    unmarked = getattr(cls, UNMARKED, ())
     return {name: role for name, role in roles.items() if values[name] is not None and name not in unmarked}
 
 

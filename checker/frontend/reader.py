@@ -49,7 +49,6 @@ from checker.lang.arithmetic import evaluate_condition
 from checker.lang.cluster import Cluster
 from checker.lang.errors import MANUAL, CallError, Errors, SpecError
 from checker.lang.extensions import REPLACED, RecordSubstitutions, method_hints
-from checker.lang.former_names import declared_name
 from checker.lang.guesses import Guesses, Observed, guesses_for
 from checker.lang.hints import Place, sort_sizes, substitute, type_arguments
 from checker.lang.introspection import is_plain_class, is_record_class, own_annotations, signature
@@ -218,7 +217,7 @@ class Reader:
             for name, (function, role) in marked.items():
                 with self.errors.collect():
                     if role.kind in kinds.split():
-                        items.append(reader(declared_name(self.cls, name), function, role))
+                        items.append(reader(name, function, role))
             return tuple(item for item in items if item is not None)
 
         result = Declaration(

@@ -36,7 +36,6 @@ from attrs import frozen
 from checker.lang.closures import capture
 from checker.lang.errors import SpecError
 from checker.lang.extensions import RecordSubstitutions, calling_class, extended_types, substitutions_for
-from checker.lang.former_names import LIBRARY, link_names
 from checker.lang.freezing import thaw
 from checker.lang.guesses import Guesses, guesses_for
 from checker.lang.hints import Place, all_type_arguments, evaluate_hint, sort_sizes, substitute
@@ -121,11 +120,8 @@ def _mark[T](function: T, role: Role) -> T:
     return function
 
 
-def is_requirement(value: Any) -> bool:
-    """True for a method that is marked as something to check, so that keeping it can hide no bug."""
-    role = getattr(strip_wrappers(value), ROLE, None)
-    return role is not None and role.kind not in ("fairness", "final")
-
+LIBRARY = "quorate.specs."
+"""The prefix of the library's modules."""
 
 VARIANT_OF = "__quorate_varies__"
 """The class attribute in which `variant_of` stores the original model."""
@@ -417,7 +413,6 @@ class Model(Universe, Generic[S]):
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        link_names(cls, is_requirement)
         for owner in cls.__mro__:  # a mixin need not be a model
             if owner.__module__.startswith(LIBRARY):
                 _attach_pictures(owner)

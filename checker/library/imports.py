@@ -5,7 +5,7 @@ The library's folders `specs` and `impl` are loaded as `quorate.specs` and `quor
 otherwise an alias of `quorate.specs.x`. So the library takes no name from users, and each of its modules is loaded once.
 
 `checker` keeps its name, and `quorate.x` is an alias of `checker.x`. A user's `checker` package is merged with it, and a
-module that both have is an error. `MOVED` redirects the old paths of released modules.
+module that both have is an error.
 
 This module is loaded by path, before Quorate's packages can be imported, so it imports only the standard library.
 """
@@ -22,7 +22,7 @@ from importlib.util import spec_from_file_location
 from operator import methodcaller
 from pathlib import Path
 from types import CodeType, FrameType, ModuleType
-from typing import Any, cast
+from typing import cast
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 """The folder that holds the library: a checkout, or site-packages."""
@@ -34,192 +34,6 @@ PACKAGES = ("checker", *NESTED)
 ALIAS = "quorate"
 
 _FOLDERS = tuple(os.path.join(root, name, "") for root in {ROOT, os.path.realpath(ROOT)} for name in PACKAGES)
-
-NAMES = ("check", "simulate")
-"""The attributes that the `checker` package itself exports; see `checker/__init__.py`."""
-
-MOVED = {
-    "checker.assumptions": "checker.tools.assumptions",
-    "checker.browser": "checker.explorer",
-    "checker.budgeted": "checker.tools.budgeted",
-    "checker.changes": "checker.tools.diff",
-    "checker.changes.baseline": "checker.tools.mutate.baseline",
-    "checker.changes.changed_lines": "checker.tools.mutate.changed_lines",
-    "checker.changes.mutant_owners": "checker.tools.mutate.mutant_owners",
-    "checker.changes.mutant_schema": "checker.tools.mutate.mutant_schema",
-    "checker.changes.mutant_steps": "checker.tools.mutate.mutant_steps",
-    "checker.changes.mutants": "checker.tools.mutate.mutants",
-    "checker.changes.mutation_run": "checker.tools.mutate.mutation_run",
-    "checker.changes.operators": "checker.tools.mutate.operators",
-    "checker.changes.survival": "checker.tools.mutate.survival",
-    "checker.changes.vacuity": "checker.tools.mutate.vacuity",
-    "checker.checking.larger_bounds": "checker.checking.plan.larger_bounds",
-    "checker.checking.larger_instances": "checker.checking.plan.larger_instances",
-    "checker.checking.lifted_bounds": "checker.checking.plan.lifted_bounds",
-    "checker.checking.network_recheck": "checker.checking.plan.network_recheck",
-    "checker.checking.recheck": "checker.checking.plan.recheck",
-    "checker.checking.simulated_bounds": "checker.checking.plan.simulated_bounds",
-    "checker.checking.simulated_instances": "checker.checking.plan.simulated_instances",
-    "checker.checking.simulated_traces": "checker.checking.plan.simulated_traces",
-    "checker.checking.simulation": "checker.checking.plan.simulation",
-    "checker.checking.wide_walks": "checker.checking.plan.wide_walks",
-    "checker.choice": "checker.checking.selection",
-    "checker.cli.ordeals": "checker.cli.simulate_cluster",
-    "checker.comparison": "checker.tools.matrix",
-    "checker.compile": "checker.compiler",
-    "checker.conclusion": "checker.tools.replay.conclusion",
-    "checker.constants": "checker.library.constants",
-    "checker.coroutines": "checker.engine.asyncio",
-    "checker.diagnostics": "checker.result.diagnostics",
-    "checker.display": "checker.frontend.display",
-    "checker.engines": "checker.checking.engines",
-    "checker.engine.twin": "checker.engine.coroutine_replay",
-    "checker.everything": "checker.tools.whole_library",
-    "checker.exercises": "checker.teaching",
-    "checker.explore": "checker.engine.search",
-    "checker.explore.exploration": "checker.result.exploration",
-    "checker.explore.reference": "checker.engine.reference",
-    "checker.explore.symmetry": "checker.engine.symmetry",
-    "checker.explore.twin": "checker.engine.coroutine_replay",
-    "checker.frontend.declarations": "checker.engine.declare",
-    "checker.tools.diff.twin_classes": "checker.tools.diff.shared_classes",
-    "checker.history": "checker.tools.history",
-    "checker.history.bank": "checker.tools.history.objects.bank",
-    "checker.history.catalogue": "checker.tools.history.objects.catalogue",
-    "checker.history.cells": "checker.tools.history.objects.registers",
-    "checker.history.others": "checker.tools.history.objects.catalogue",
-    "checker.history.transactions": "checker.tools.history.objects.transactions",
-    "checker.implementations": "checker.tools.test",
-    "checker.implementations.exploration": "checker.explorer.implementations",
-    "checker.interpret": "checker.compiler.interpreter",
-    "checker.ir": "checker.compiler.ir",
-    "checker.judge": "checker.checking.verdicts",
-    "checker.lang.containers": "checker.lang.types",
-    "checker.lang.declarations": "checker.engine.declare",
-    "checker.lang.show": "checker.frontend.display.show",
-    "checker.library.finding": "checker.library.discovery",
-    "checker.lint": "checker.frontend.lint",
-    "checker.liveness": "checker.engine.temporal",
-    "checker.log_api": "checker.pytest_support.log_api",
-    "checker.manifest": "checker.library.manifest",
-    "checker.native": "checker.engine.native",
-    "checker.network": "checker.engine.network",
-    "checker.processes": "checker.tools.parallel_map",
-    "checker.prove": "checker.proofs",
-    "checker.pytest_support.plugin": "_quorate_pytest",
-    "checker.redis_service": "checker.engine.servers.redis",
-    "checker.reference": "checker.engine.reference",
-    "checker.refinement": "checker.engine.temporal.refinement",
-    "checker.replay": "checker.tools.replay.replay",
-    "checker.replay_api": "checker.pytest_support.replay_api",
-    "checker.result.show": "checker.frontend.display.show",
-    "checker.result.why": "checker.engine.why",
-    "checker.solve": "checker.proofs.solvers",
-    "checker.strict_json": "checker.files.strict_json",
-    "checker.surveys": "checker.tools",
-    "checker.surveys.assumptions": "checker.tools.assumptions",
-    "checker.surveys.budgeted": "checker.tools.budgeted",
-    "checker.surveys.comparison": "checker.tools.matrix",
-    "checker.surveys.distributed_simulation": "checker.tools.distributed_simulation",
-    "checker.surveys.processes": "checker.tools.parallel_map",
-    "checker.surveys.state_graph": "checker.tools.state_graph",
-    "checker.surveys.whole_library": "checker.tools.whole_library",
-    "checker.symbolic": "checker.proofs.symbolic",
-    "checker.symmetry": "checker.engine.symmetry",
-    "checker.system": "checker.engine.search.system",
-    "checker.tables": "checker.engine.tables",
-    "checker.temporal": "checker.engine.temporal",
-    "checker.temporal.components": "checker.engine.search.components",
-    "checker.testing": "checker.pytest_support",
-    "checker.traces": "checker.tools.validate",
-    "checker.traces.conclusion": "checker.tools.replay.conclusion",
-    "checker.traces.migration": "checker.tools.replay.migration",
-    "checker.traces.recorded": "checker.tools.replay.recorded",
-    "checker.traces.replay": "checker.tools.replay.replay",
-    "checker.traces.tabulated": "checker.tools.replay.tabulated",
-    "checker.traces.trace_files": "checker.tools.replay.trace_files",
-    "checker.validation": "checker.tools.validate",
-    "checker.views": "checker.lang.views",  # never a module itself: this makes `quorate.views` importable
-    "checker.why": "checker.engine.why",
-    "impl.addresses": "quorate.impl.network.addresses",
-    "impl.archive": "quorate.impl.storage.archive",
-    "impl.bank": "quorate.impl.services.bank",
-    "impl.cluster.assembly": "quorate.impl.services.assembly",
-    "impl.cluster.connection": "quorate.impl.http.connection",
-    "impl.cluster.draining": "quorate.impl.http.draining",
-    "impl.cluster.front": "quorate.impl.http.server",
-    "impl.cluster.notices": "quorate.impl.cluster.maintenance",
-    "impl.cluster.pid_files": "quorate.impl.cluster.files",
-    "impl.cluster.server": "quorate.impl.http.server",
-    "impl.cluster.settings_text": "quorate.impl.cluster.settings_editor",
-    "impl.cluster.transports": "quorate.impl.http.connection",
-    "impl.disk": "quorate.impl.storage.disk",
-    "impl.file_errors": "quorate.impl.storage.file_errors",
-    "impl.frames": "quorate.impl.network.frames",
-    "impl.greetings": "quorate.impl.network.greetings",
-    "impl.health": "quorate.impl.http.health",
-    "impl.http_requests": "quorate.impl.http.requests",
-    "impl.inbox": "quorate.impl.network.messages",
-    "impl.integrity": "quorate.impl.storage.integrity",
-    "impl.journal": "quorate.impl.storage.journal",
-    "impl.journal_reader": "quorate.impl.storage.journal_reader",
-    "impl.line": "quorate.impl.network.frames",
-    "impl.links": "quorate.impl.network.links",
-    "impl.listener": "quorate.impl.network.listener",
-    "impl.listing": "quorate.impl.http.listing",
-    "impl.logs": "quorate.impl.monitoring.logs",
-    "impl.metrics": "quorate.impl.monitoring.metrics",
-    "impl.names": "quorate.impl.http.names",
-    "impl.openapi": "quorate.impl.http.openapi",
-    "impl.outbox": "quorate.impl.network.messages",
-    "impl.peers": "quorate.impl.network.peers",
-    "impl.reading": "quorate.impl.storage.journal_reader",
-    "impl.reconnection": "quorate.impl.network.reconnection",
-    "impl.replicas.answering": "quorate.impl.services.generic.service",
-    "impl.replicas": "quorate.impl.services.generic",
-    "impl.services.replicas": "quorate.impl.services.generic",
-    "impl.services.store.leases": "quorate.specs.store.leases",
-    "impl.services.store.machine": "quorate.specs.store.machine",
-    "impl.services.store.operations": "quorate.specs.store.operations",
-    "impl.simulation.journal": "quorate.impl.simulation.schedules",
-    "impl.store.passing_time": "quorate.impl.services.store.lease_timer",
-    "impl.store.stored": "quorate.impl.services.store.server_state",
-    "impl.store.witness": "quorate.impl.services.store.digests",
-    "impl.store": "quorate.impl.services.store",
-    "impl.tables": "quorate.specs.store.tables",
-    "impl.tls": "quorate.impl.network.tls",
-    "impl.vitals": "quorate.impl.monitoring.metrics",
-    "impl.wal": "quorate.impl.storage.wal",
-    "impl.web": "quorate.impl.http.application",
-    "impl.whole_files": "quorate.impl.storage.atomic_files",
-    "impl.write_count": "quorate.impl.storage.write_count",
-    "impl.asking": "quorate.impl.calls",
-    "impl.cluster.making": "quorate.impl.cluster.creation",
-    "specs.consensus.abstract_raft": "quorate.specs.consensus.raft.abstract",
-    "specs.consensus.raft_any_size": "quorate.specs.consensus.raft.any_size",
-    "specs.consensus.raft_base": "quorate.specs.consensus.raft.base",
-    "specs.consensus.raft_commit_lemmas": "quorate.specs.consensus.raft.commit_lemmas",
-    "specs.consensus.raft_deployed": "quorate.specs.consensus.raft.deployed",
-    "specs.consensus.raft_deployed_refinement": "quorate.specs.consensus.raft.deployed_refinement",
-    "specs.consensus.raft_elections": "quorate.specs.consensus.raft.elections",
-    "specs.consensus.raft_etcd_server": "quorate.specs.consensus.raft.etcd_server",
-    "specs.consensus.raft_from_etcd": "quorate.specs.consensus.raft.raft_from_etcd",
-    "specs.consensus.raft_log_lemmas": "quorate.specs.consensus.raft.log_lemmas",
-    "specs.consensus.raft_lost_disk": "quorate.specs.consensus.raft.lost_disk",
-    "specs.consensus.raft_membership": "quorate.specs.consensus.raft.membership",
-    "specs.consensus.raft_pre_vote": "quorate.specs.consensus.raft.pre_vote",
-    "specs.consensus.raft_pre_vote_server": "quorate.specs.consensus.raft.pre_vote_server",
-    "specs.consensus.raft_reads": "quorate.specs.consensus.raft.reads",
-    "specs.consensus.raft_reconnection": "quorate.specs.consensus.raft.reconnection",
-    "specs.consensus.raft_refinements": "quorate.specs.consensus.raft.refinements",
-    "specs.consensus.raft_server": "quorate.specs.consensus.raft.server",
-    "specs.consensus.raft_snapshots": "quorate.specs.consensus.raft.snapshots",
-    "specs.consensus.raft_snapshots_server": "quorate.specs.consensus.raft.snapshots_server",
-    "specs.consensus.raft_store": "quorate.specs.consensus.raft.store",
-    "specs.consensus.raft_transfer": "quorate.specs.consensus.raft.transfer",
-    "specs.consensus.raft_world": "quorate.specs.consensus.raft.world",
-}
-"""Maps the old paths of released modules and packages to their current paths."""
 
 
 class SameName(ImportError):
@@ -284,13 +98,6 @@ def is_own(module: object) -> bool:
     return str(getattr(module, "__file__", "")).startswith(_FOLDERS)
 
 
-def from_api(name: str) -> Any:
-    """Return `check` or `simulate`, importing it on first use. A user's module of that name comes first."""
-    if name in NAMES and finder().find_users(f"checker.{name}", None) is None:
-        return getattr(import_own("checker.api"), name)
-    raise AttributeError(f"module 'checker' has no attribute {name!r}")
-
-
 # -- loaders --
 
 
@@ -329,21 +136,6 @@ class _Alias(Loader):
         return SourceFileLoader(name, self.file).get_code(name) if self.file else None
 
 
-class _Joined:
-    """A loader for a user's own `checker` package. It adds Quorate's `check` and `simulate` as fallback attributes."""
-
-    def __init__(self, loader: Any) -> None:
-        self.loader = loader
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self.loader, name)
-
-    def exec_module(self, module: ModuleType) -> None:
-        """Run the user's package, then install the fallback unless it defines its own `__getattr__`."""
-        self.loader.exec_module(module)
-        vars(module).setdefault("__getattr__", from_api)
-
-
 class _FileOverFolder(ModuleSpec):
     """A user's file, such as `specs/store.py`, with the name of one of Quorate's folders.
 
@@ -380,15 +172,17 @@ class LibraryFinder(MetaPathFinder):
         """Find a module of Quorate's packages, or a file that is being loaded by path. Return None for all others."""
         top, _, rest = name.partition(".")
         if top == ALIAS and rest.partition(".")[0] in NESTED:
-            return self.deduplicate(name, _find_own(name)) or _moved(rest)
+            return self.deduplicate(name, _find_own(name))
+        if name == "quorate.views":  # the only public name that is a module
+            return _find_alias(name, "checker.lang.views")
         if top == ALIAS and rest:
             return _find_alias(name, "checker." + rest)
         if name == ALIAS and PathFinder.find_spec(name) is None:  # a bare checkout, or the static site
             return spec_from_file_location(name, os.path.join(ROOT, "checker", "quorate.py"))
         if top in NESTED:
-            return self.find_users(name, path) or _find_fallback(name) or _moved(name)
+            return self.find_users(name, path) or _find_fallback(name)
         if top == "checker":
-            return self._find_checker(name, path) or _moved(name)
+            return self._find_checker(name, path)
         return self.deduplicate(name, PathFinder.find_spec(name, path)) if self._may_be_loaded(name) else None
 
     def find_own_module(self, name: str) -> ModuleType | None:
@@ -436,7 +230,6 @@ class LibraryFinder(MetaPathFinder):
             first = PathFinder.find_spec(name)
             if first and first.origin != users.origin:  # Quorate's comes first, as in a command's workers
                 return own
-            users.loader = cast(Any, _Joined(users.loader))
         return users
 
 
@@ -495,14 +288,6 @@ def _find_alias(name: str, target: str) -> ModuleSpec | None:
             raise
         return None
     return ModuleSpec(name, _Alias(lambda: module))
-
-
-def _moved(name: str) -> ModuleSpec | None:
-    """Resolve the old path of a moved module to an alias of the current module; None if it has not moved."""
-    for old, new in sorted(MOVED.items(), reverse=True):  # a module before its package
-        if f"{name}.".startswith(f"{old}."):
-            return _find_alias(name, new + name[len(old) :])
-    return None
 
 
 def _is_theirs(root: str | Path) -> bool:

@@ -45,7 +45,6 @@ from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import FAIRNESS, Declaration
 from checker.lang.errors import InternalError, counted
-from checker.lang.former_names import is_former_lemma
 from checker.lang.node_handlers import parts_of
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
@@ -163,21 +162,11 @@ def derives_lemmas(request: ProofRequest) -> bool:
     return request.plan.infers_lemmas and bool(parts_of(type(request.declaration.model)))
 
 
-def _list_former_lemmas(request: ProofRequest) -> list[str]:
-    """Return the lemmas that a proof of the library no longer needs. If one is selected, all are kept."""
-    cls = type(request.declaration.model)
-    former = [lemma.name for lemma in request.declaration.lemmas if is_former_lemma(cls, lemma.name)]
-    return former if set(former).isdisjoint(_goals(request)) else []
-
-
 def _prove_node_classes(
     request: ProofRequest, session: Session, claims: Claims, free: FreeConstants
 ) -> tuple[Result, bool]:
     """Prove with derived lemmas and without any circuit. Also return whether another attempt would be pointless."""
-    former = _list_former_lemmas(request)
-    kept = tuple(lemma for lemma in request.declaration.lemmas if lemma.name not in former)
-    request = evolve(request, declaration=evolve(request.declaration, lemmas=kept))
-    claims = claims.copy(former)
+    claims = claims.copy()
     adviser = NodeAdviser(request.declaration, claims, _goals(request), session)
     attempt = evolve(
         _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True), adviser=adviser

@@ -20,8 +20,8 @@ from hypothesis import assume, event
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from checker.api import checks_of
 from checker.checking.selection import Selection, only_safety, select
+from checker.checking.task import checks_of
 from checker.engine.declare import declare, redeclare
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.bounds import holds_out_of_bounds

@@ -17,12 +17,12 @@ from attrs import frozen
 from checker.engine.declare import declare
 from checker.engine.search.search import DEADLOCK
 from checker.lang.errors import CallError, suggestion
-from checker.lang.former_names import stable_name
 from checker.lang.model import Model
 from checker.library.constants import instantiate_recorded
 from checker.library.discovery import find
 from checker.report.replay import render
 from checker.tools.replay import replay as replaying
+from checker.tools.replay.recorded import rename_property
 from checker.tools.replay.trace_files import read_trace_file
 
 
@@ -70,8 +70,8 @@ def replay(
         model = instantiate_recorded(model, recorded.constants)
     declaration = declare(model)
     names = [prop.name for prop in (*declaration.properties, *declaration.lemmas) if prop.kind != "sometimes"]
-    known = (*names, *map(stable_name, names), DEADLOCK)
-    if recorded.property is None or recorded.property not in known or recorded.loop is not None:
+    recorded = rename_property(recorded, type(declaration.model))
+    if recorded.property is None or recorded.property not in (*names, DEADLOCK) or recorded.loop is not None:
         raise CallError(
             "replay/no-such-property",
             f"the trace is no counterexample to a safety property of `{declaration.name}`",

@@ -11,7 +11,6 @@ from attrs import asdict
 
 from checker.frontend.display.changes import ABSENT, Change, changes
 from checker.frontend.display.show import show
-from checker.lang.former_names import with_stable_names
 from checker.report.larger import cluster_data, larger_data
 from checker.report.limits import stop_code
 from checker.result.codec import encode, encode_plain
@@ -62,12 +61,12 @@ def render_run(result: Result, prop: PropertyResult) -> str:
     steps = [{"action": None, "state": encode(first.state, prop.trace.state_type)}]
     steps += [{"action": step.action, "arguments": arguments_data(step)} for step in others]
     lines = ",\n".join(f"    {json.dumps(step)}" for step in steps)
-    return f'{json.dumps(with_stable_names(head), indent=2)[:-2]},\n  "steps": [\n{lines}\n  ]\n}}\n'
+    return f'{json.dumps(head, indent=2)[:-2]},\n  "steps": [\n{lines}\n  ]\n}}\n'
 
 
 def dump(data: Any) -> str:
     """Serialise data as JSON with the indentation that all of Quorate's files use."""
-    return json.dumps(with_stable_names(data), indent=2) + "\n"
+    return json.dumps(data, indent=2) + "\n"
 
 
 def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:

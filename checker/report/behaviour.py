@@ -47,12 +47,12 @@ def violation_lines(
     reason = reason_lines(prop, width)
     if verbose:
         size = "" if prop.trace is None else f": {prop.trace.kind} {size_of(prop.trace)}"
-        title = f"{_KIND_PREFIXES.get(prop.kind, '')}{prop.title} is violated{size}"
+        title = f"{_KIND_PREFIXES.get(prop.kind, '')}{prop.name} is violated{size}"
         heading = [*wrapped(title, width, 0, "bold red"), *heading]
         reason = [each for text in prop.why for each in wrapped(text, width, hang=4)]
     reason = _add_stacks(prop, reason, width, verbose=verbose)
     has_doc = prop.doc and (verbose or prop.kind != "deadlock")
-    doc = wrapped(f"{prop.title}: {prop.doc}", width, 0, "bold") if has_doc else []
+    doc = wrapped(f"{prop.name}: {prop.doc}", width, 0, "bold") if has_doc else []
     hints = [each for hint in prop.hints for each in wrapped(f"hint: {hint}", width)]
     return [*heading, *([line()] if heading else []), *doc, *reason, *hints]
 

@@ -16,7 +16,6 @@ from xml.etree import ElementTree as ET
 
 from checker.frontend.display.show import show
 from checker.lang.errors import Location
-from checker.lang.former_names import stable_name
 from checker.report.behaviour import size_of
 from checker.report.caveats import list_caveats_with_coverage
 from checker.report.errors import shorten
@@ -72,7 +71,7 @@ def _build_empty_case(result: Result, name: str, time: str = "0") -> ET.Element:
 
 
 def _build_property_case(result: Result, prop: PropertyResult) -> ET.Element:
-    case = _build_empty_case(result, stable_name(prop.name), _format_time(result, prop))
+    case = _build_empty_case(result, prop.name, _format_time(result, prop))
     message = f"{prop.verdict}: {prop.evidence}" if prop.evidence else str(prop.verdict)
     if prop.verdict.evidence is Evidence.VIOLATED:
         add_problem(case, "failure", "violated", message, _format_violation(result, prop))

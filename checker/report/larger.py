@@ -187,7 +187,7 @@ def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str,
             # The explorer's own search is breadth first and bounded, so it may not find this trace.
             command = shlex.join(["quorate", "explore", arguments[0], "--load-trace", "t.json"])
             return [("See it", f"add --save-trace t.json, then {command}")]
-        return [("See it", format_command("explore", last, "--property", traced[0].title))]
+        return [("See it", format_command("explore", last, "--property", traced[0].name))]
     for attempt in reversed(result.larger_bounds) if result.stopped else ():
         is_complete = attempt.cluster and not attempt.cluster.bounded
         if attempt.is_smaller or (attempt.unbounded and is_complete and not attempt.constants):

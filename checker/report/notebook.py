@@ -59,9 +59,7 @@ def _classify(result: Result | PropertyResult) -> bool | None:
 
 
 def _render_properties(properties: Iterable[PropertyResult]) -> str:
-    rows = [
-        (escape(p.title), _coloured(str(p.verdict), _classify(p)), escape(p.evidence)) for p in properties
-    ]
+    rows = [(escape(p.name), _coloured(str(p.verdict), _classify(p)), escape(p.evidence)) for p in properties]
     return _table(("property", "verdict", "evidence"), rows)
 
 
@@ -70,8 +68,8 @@ def _render_violation(prop: PropertyResult, spec: str) -> str:
     if prop.trace is None or prop.verdict.evidence is not Evidence.VIOLATED:
         return ""
     why = "\n".join(outline(prop.why))
-    name = f"{spec}: {prop.title}" if spec else prop.title
-    return f"<p><b>{escape(prop.title)}</b>: {escape(prop.doc)}</p>{_preformatted(why)}{_render_trace(name, prop.trace)}"
+    name = f"{spec}: {prop.name}" if spec else prop.name
+    return f"<p><b>{escape(prop.name)}</b>: {escape(prop.doc)}</p>{_preformatted(why)}{_render_trace(name, prop.trace)}"
 
 
 def _render_trace(name: str, trace: Trace) -> str:

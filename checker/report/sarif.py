@@ -12,9 +12,6 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from attrs import evolve
-
-from checker.lang.former_names import stable_name
 from checker.report.findings import Finding, find_repository
 
 SCHEMA = "https://json.schemastore.org/sarif-2.1.0.json"
@@ -25,7 +22,6 @@ FINGERPRINT = "quorate/v1"
 def render(findings: Sequence[Finding]) -> str:
     """Render findings as a SARIF log with one run."""
     findings = [finding for finding in findings if finding.level != "pass" and not finding.about_run]
-    findings = [evolve(finding, title=stable_name(finding.title)) for finding in findings]  # ids of alerts
     titles = list(dict.fromkeys(finding.title for finding in findings))
     driver = {
         "name": "Quorate",

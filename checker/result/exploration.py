@@ -82,8 +82,6 @@ class BoundReached:
     times: int
     first: str
     first_depth: int
-    hides: tuple[str, ...] = ()
-    """Always empty; kept for compatibility. A property that is false out of bounds is reported as a violation."""
     path: str = field(default="", eq=False)
     """The field that has the bound, such as `nodes[].term`; empty for the boundary."""
     guessed: bool = field(default=False, eq=False)

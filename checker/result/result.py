@@ -11,7 +11,6 @@ from typing import Any, Literal
 from attrs import field, frozen
 
 from checker.frontend.display.notebook import InNotebook
-from checker.lang.former_names import current_name, stable_name
 from checker.result.cluster import ClusterSize
 from checker.result.diagnostics import (
     Diagnostic,
@@ -93,11 +92,11 @@ class PropertyResult(InNotebook):
 
     @property
     def title(self) -> str:
-        """The name that reports print. `name` differs if the library has renamed the property: it never changes."""
-        return current_name(self.name)
+        """The same as `name`."""
+        return self.name
 
     def __repr__(self) -> str:
-        return f"<PropertyResult of {self.title}: {self.verdict}>"
+        return f"<PropertyResult of {self.name}: {self.verdict}>"
 
     @property
     def holds(self) -> bool:
@@ -291,12 +290,12 @@ class Result(InNotebook):
     def __getitem__(self, name: str) -> PropertyResult:
         """Return the result of the named property. Raises KeyError if there is none."""
         for prop in (*self.properties, *self.goals):
-            if name in (prop.title, stable_name(prop.name)):
+            if name == prop.name:
                 return prop
-        raise KeyError(f"no property {name!r}; the result has {', '.join(p.title for p in self.properties)}")
+        raise KeyError(f"no property {name!r}; the result has {', '.join(p.name for p in self.properties)}")
 
     def __str__(self) -> str:
-        failing = ", ".join(p.title for p in self.violated) or " ".join(self.gaps)
+        failing = ", ".join(p.name for p in self.violated) or " ".join(self.gaps)
         return f"{self.spec}: {self.verdict}" + (f": {failing}" if failing else "")
 
     def __repr__(self) -> str:

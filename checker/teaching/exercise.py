@@ -38,9 +38,6 @@ Kind = Literal["predict", "reach", "too late", "fix", "assumptions", "lab"]
 assumptions that a property needs, write a whole protocol.
 """
 
-KIND_ALIASES: Mapping[str, Kind] = {"mend": "fix", "rests on": "assumptions"}
-"""Other names that exercise files may use for a kind."""
-
 REQUIRED_KEYS: Mapping[str, tuple[str, ...]] = {
     "predict": ("spec", "next", "asks"),
     "reach": ("spec", "goal"),
@@ -159,7 +156,6 @@ def read_exercise_table(file: Path) -> dict[str, Any]:
 def read_exercise(file: Path) -> Exercise:
     """Read an exercise file; raise CallError if it is malformed."""
     data = read_exercise_table(file)
-    data["kind"] = KIND_ALIASES.get(str(data.get("kind")), data.get("kind"))
     _validate_keys(file, data)
     values = {
         **data,

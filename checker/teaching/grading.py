@@ -24,7 +24,6 @@ from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import ProcessView
 from checker.frontend.display.show import mark_lists, show
 from checker.lang.errors import CallError, counted, suggestion
-from checker.lang.former_names import declared_name
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.types import ANY, BoolType, FiniteType, IntType, MapType, RecordType, UnionType
 from checker.library.constants import instantiate
@@ -68,8 +67,6 @@ def grade_answer(
     if exercise.kind == "fix":
         file, name = file_and_name(answer)
         return grade_fix(exercise, read_program(Path(file), name), limits, isolated=isolated)
-    if exercise.goal:
-        exercise = attrs.evolve(exercise, goal=declared_name(exercise.model_class, exercise.goal))
     if exercise.kind != "reach" and len(answer) > MAX_VALUE_LENGTH:
         problem = f"the answer has more than {MAX_VALUE_LENGTH:,} characters"
         raise CallError("exercise/no-answer", problem, instead="Give only the value.")

@@ -10,7 +10,6 @@ from checker.engine.declare import declare
 from checker.engine.search.budget import INTERRUPTED, ProgressSink
 from checker.frontend.declared import Declaration
 from checker.lang.errors import CallError, SpecError, suggestion
-from checker.lang.former_names import declared_name, declared_names
 from checker.lang.model import Model
 from checker.result.cells import cell_of, undecided
 from checker.result.comparison import ComparedModel, Comparison
@@ -38,8 +37,7 @@ def compare(
 
     def check_model(spec: str, declaration: Declaration) -> ComparedModel:
         available = names_of(declaration)
-        names = declared_names(type(declaration.model), properties or ())
-        selected = None if properties is None else [name for name in names if name in available]
+        selected = None if properties is None else [name for name in properties if name in available]
         constants = tuple((constant.name, constant.value) for constant in declaration.constants)
         row = ComparedModel(spec, declaration.doc.partition("\n")[0], constants)
         if selected == []:
@@ -83,7 +81,7 @@ def _require_known_properties(names: Sequence[str], declarations: Sequence[Decla
     """Raise CallError if a name is not a property of any model."""
     available = {name for declaration in declarations for name in names_of(declaration)}
     for name in names:
-        if available.isdisjoint(declared_name(type(item.model), name) for item in declarations):
+        if name not in available:
             raise CallError(
                 "call/unknown-property",
                 f"none of these specs has a property `{name}`",

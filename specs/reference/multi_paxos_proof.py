@@ -11,7 +11,6 @@ from dataclasses import dataclass
 
 from quorate import NodeId, System, SystemState, frozen, lemma
 
-from specs.reference.former_lemmas import FormerPaxosLemmas
 from specs.reference.multi_paxos import (
     Accept,
     Ballot,
@@ -72,7 +71,7 @@ State = SystemState[Server, History]
 
 
 @frozen
-class MultiPaxosProof(MultiPaxos, System[Server, History], FormerPaxosLemmas):
+class MultiPaxosProof(MultiPaxos, System[Server, History]):
     """Multi-Paxos with the history and the lemmas of its proof."""
 
     max_log: int = 1  # the prover tries this size first

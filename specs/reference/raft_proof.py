@@ -10,7 +10,6 @@ from dataclasses import dataclass
 
 from quorate import NodeId, System, SystemState, frozen, lemma
 
-from specs.reference.former_lemmas import FormerRaftLemmas
 from specs.reference.raft import (
     AppendEntries,
     AppendReply,
@@ -73,7 +72,7 @@ State = SystemState[Server, History]
 
 
 @frozen
-class ReferenceRaftProof(ReferenceRaft, System[Server, History], FormerRaftLemmas):
+class ReferenceRaftProof(ReferenceRaft, System[Server, History]):
     """Raft in one file, with the history and the lemmas of its proof."""
 
     # The proof is for any size. It searches this one to show that a follower can commit.

@@ -2,14 +2,13 @@
 
 from quorate import frozen
 
-from specs.reference.former_lemmas import FormerCommitLemmas
 from specs.reference.two_phase_commit import ReferenceTwoPhaseCommit, State
 
 __all__ = ["ReferenceTwoPhaseCommitProof", "State"]
 
 
 @frozen
-class ReferenceTwoPhaseCommitProof(ReferenceTwoPhaseCommit, FormerCommitLemmas):
+class ReferenceTwoPhaseCommitProof(ReferenceTwoPhaseCommit):
     """Two-phase commit in one file, with one participant. Quorate derives all lemmas of its proof."""
 
     nodes: int = 2

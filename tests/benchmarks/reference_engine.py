@@ -19,7 +19,8 @@ from attrs import evolve
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script, by path
 
-from checker import check
+from quorate import check
+
 from checker.engine.declare import declare
 from checker.lang import Map
 from checker.lang.model import Model

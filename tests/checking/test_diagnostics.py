@@ -10,7 +10,7 @@ from attrs import evolve, frozen
 
 from checker.api import check_model as check
 from checker.api import prove_model as prove
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.cli.verdict_cache import is_reproducible
 from checker.lang import Model, action, always, initial
 from checker.report.as_json import render

@@ -5,7 +5,7 @@ from typing import Annotated
 import pytest
 
 from checker.api import check_model as check
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.checking import native_search
 from checker.checking.plan import larger_bounds, larger_searches, walk_stage
 from checker.checking.random_behaviours import RandomBehaviours

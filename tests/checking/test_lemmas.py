@@ -5,8 +5,8 @@ from typing import Annotated, Any
 import pytest
 from hypothesis import Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
+from quorate import simulate
 
-from checker import simulate
 from checker.checking.one_check import run_check
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.printer import format_program

@@ -8,7 +8,6 @@ import pytest
 
 from checker.api import prove, simulate
 from checker.checking.one_check import run_check
-from checker.cli.check import command
 from checker.engine.native.partitions import ray_pool
 from checker.engine.native.partitions.distributed_search import PoolPlan
 from checker.engine.search.options import CheckOptions
@@ -49,12 +48,6 @@ def test_an_invalid_value_is_a_call_error(function: Any, option: str, value: obj
     with pytest.raises(CallError, match=option) as raised:
         function(TwoPhaseCommit(rms=2), **{option: value})
     assert raised.value.problem.code == "call/invalid-option"
-
-
-def test_keepers_is_an_alias_of_the_ray_workers() -> None:
-    assert RayOptions("local", keepers=2) == RayOptions("local", workers=2) == RayOptions("local", 2)
-    assert RayOptions("local", 2).keepers == 2
-    assert next(param for param in command.params if "--keepers" in param.opts).to_info_dict()["hidden"]
 
 
 def search(**options: Any) -> tuple[object, tuple[object, ...]]:

@@ -52,7 +52,7 @@ CALLS = [
     ("unknown-property", "check counter.py --property stays_bellow"),
     ("deadlock-contradiction", "check counter.py --property deadlock_freedom --no-deadlock"),
     ("output-no-folder", "check counter.py --output nowhere/report.txt"),
-    ("trace-no-folder", "check counter.py --trace nowhere/trace.json"),
+    ("trace-no-folder", "check counter.py --save-trace nowhere/trace.json"),
     ("replay-no-file", "replay counter.py missing.json"),
     ("several-models", "check several.py"),
 ]

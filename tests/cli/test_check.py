@@ -136,7 +136,7 @@ def test_junit_shows_passes_failures_and_undecided_properties(quorate, specs):
 
 def test_the_first_counterexample_is_written_as_itf(quorate, specs, tmp_path):
     file = tmp_path / "trace.itf.json"
-    quorate("check", specs / "counter.py", "-c", "jump=5", "--trace", file)
+    quorate("check", specs / "counter.py", "-c", "jump=5", "--save-trace", file)
     itf = json.loads(file.read_text())
     assert itf["vars"] == ["count", "last"]
     assert itf["#meta"]["format"] == "ITF"
@@ -149,7 +149,7 @@ def test_the_first_counterexample_is_written_as_itf(quorate, specs, tmp_path):
 
 
 def test_no_counterexample_writes_no_file(quorate, specs, tmp_path):
-    result = quorate("check", specs / "counter.py", "--trace", tmp_path / "trace.json")
+    result = quorate("check", specs / "counter.py", "--save-trace", tmp_path / "trace.json")
     assert result.exit_code == 0
     assert "no counterexample" in result.stderr
     assert not list(tmp_path.iterdir())
@@ -184,7 +184,7 @@ def test_without_a_counterexample_an_old_trace_file_is_named(quorate, specs, tmp
     file = tmp_path / "trace.json"
     if exists:
         file.write_text("old")
-    result = quorate("check", specs / "counter.py", "--trace", file)
+    result = quorate("check", specs / "counter.py", "--save-trace", file)
     assert result.stderr == f"no counterexample, so {file} was not written{end}\n"
     assert file.exists() == exists
     assert not exists or file.read_text() == "old"

@@ -52,7 +52,7 @@ def test_one_lemma_can_be_checked_by_its_name(quorate, specs, engine):
 
 def test_all_lemmas_can_be_checked_and_a_false_one_has_a_trace(quorate, specs, tmp_path):
     trace = tmp_path / "trace.json"
-    result = quorate("check", specs / "lemmas.py", "--lemmas", "--format", "json", "--trace", trace)
+    result = quorate("check", specs / "lemmas.py", "--lemmas", "--format", "json", "--save-trace", trace)
     data = json.loads(result.stdout)
     assert kinds(result.stdout)["is_even"] == "lemma"
     refuted = next(prop for prop in data["properties"] if prop["verdict"] == "violated")

@@ -43,7 +43,7 @@ def test_the_first_random_behaviour_is_drawn(quorate: Quorate, form: str, tmp_pa
 def test_a_saved_run_is_shown_and_drawn(quorate: Quorate, tmp_path: Path) -> None:
     """The saved run is short, and lists only actions."""
     run, drawing = tmp_path / "bad.run.json", tmp_path / "bad.svg"
-    assert quorate("check", *BROKEN, "--trace", run).exit_code == 1
+    assert quorate("check", *BROKEN, "--save-trace", run).exit_code == 1
     assert ["state" in step for step in json.loads(run.read_text())["steps"]] == [True] + [False] * 7
     result = quorate("replay", BROKEN[0], run, "--show")
     assert (result.exit_code, "rm_chooses_to_abort(rm1)" in result.stdout) == (0, True)
@@ -57,7 +57,7 @@ def test_the_correct_protocol_refuses_the_run_and_shows_how_far_it_came(
     quorate: Quorate, tmp_path: Path
 ) -> None:
     run = tmp_path / "bad.run.json"
-    quorate("check", *BROKEN, "--trace", run)
+    quorate("check", *BROKEN, "--save-trace", run)
     refused = quorate("replay", "two-phase-commit", run, "--show")
     assert refused.exit_code == 1
     assert "diverges at step 6 of 7" in refused.stdout
@@ -68,7 +68,7 @@ def test_the_correct_protocol_refuses_the_run_and_shows_how_far_it_came(
 def test_a_witness_is_saved_where_nothing_is_violated(quorate: Quorate, tmp_path: Path) -> None:
     run = tmp_path / "good.run.json"
     holds = ("check", "two-phase-commit", "-c", "rms=1", "--no-larger-bounds", "--property", "all_commit")
-    assert "is in" not in quorate(*holds, "--trace", run).stderr
+    assert "is in" not in quorate(*holds, "--save-trace", run).stderr
     assert not run.exists()
-    assert "the witness of all_commit is in" in quorate(*holds, "--trace", run, "--witnesses").stderr
+    assert "the witness of all_commit is in" in quorate(*holds, "--save-trace", run, "--witnesses").stderr
     assert "`all_commit` is true in the last state" in quorate("replay", "two-phase-commit", run).stdout

@@ -38,7 +38,7 @@ def test_help_names_every_option(quorate):
         (["--timeout", "nan"], "not a finite number"),
         (["--emit", "no/such/folder"], "the folder `no/such/folder` cannot be written to"),
         (["--output", "no/such/file"], "the file `no/such/file` cannot be written"),
-        (["--trace", "no/such/file"], "the file `no/such/file` cannot be written"),
+        (["--save-trace", "no/such/file"], "the file `no/such/file` cannot be written"),
         (["-c", "rmss=3"], "Did you mean `rms`?"),
     ],
 )
@@ -150,7 +150,7 @@ def test_the_steps_of_a_refinement_alone_are_conclusive(quorate):
 def test_a_counterexample_to_the_steps_is_replayed_under_its_name(quorate, tmp_path):
     trace = tmp_path / "trace.json"
     spec = "two-phase-commit-decides-early"
-    assert quorate("prove", spec, "--property", STEPS, "--trace", trace).exit_code == 1
+    assert quorate("prove", spec, "--property", STEPS, "--save-trace", trace).exit_code == 1
     replayed = quorate("replay", spec, trace)
     assert replayed.exit_code == 0
     assert f"`{STEPS}` is false for the last step" in replayed.stdout

@@ -10,7 +10,7 @@ import pytest
 def trace_file(quorate, specs, tmp_path):
     """A trace file with a counterexample of three steps."""
     file = tmp_path / "trace.json"
-    quorate("check", specs / "counter.py", "-c", "paces={SLOW,FAST}", "--trace", file)
+    quorate("check", specs / "counter.py", "-c", "paces={SLOW,FAST}", "--save-trace", file)
     return file
 
 
@@ -43,7 +43,7 @@ def test_a_whole_result_is_replayed_with_its_constants(quorate, specs, tmp_path)
 @pytest.mark.parametrize("spec", ["paxos-ignores-promise", "two-phase-commit-unilateral-abort"])
 def test_every_broken_variant_replays_its_own_counterexample(quorate, spec, tmp_path):
     file = tmp_path / "trace.json"
-    assert quorate("check", spec, "--trace", file).exit_code == 1
+    assert quorate("check", spec, "--save-trace", file).exit_code == 1
     result = quorate("replay", spec, file)
     assert re.search("is false (in the last state|for the last step)", result.stdout)
     assert result.exit_code == 0
@@ -52,7 +52,7 @@ def test_every_broken_variant_replays_its_own_counterexample(quorate, spec, tmp_
 def test_the_trace_of_a_refinement_is_checked_by_its_last_step(quorate, tmp_path):
     file = tmp_path / "trace.json"
     spec = "two-phase-commit-unilateral-abort"
-    assert quorate("check", spec, "--property", "as_transaction_commit", "--trace", file).exit_code == 1
+    assert quorate("check", spec, "--property", "as_transaction_commit", "--save-trace", file).exit_code == 1
     told = "`as_transaction_commit` is {} for the {}"
     assert told.format("false", "last step") in quorate("replay", spec, file).stdout
     edit(file, lambda data: data["steps"].pop())
@@ -63,14 +63,14 @@ def test_the_trace_of_a_refinement_is_checked_by_its_last_step(quorate, tmp_path
 
 def test_a_replayed_deadlock_is_still_a_deadlock(quorate, specs, tmp_path):
     file = tmp_path / "trace.json"
-    quorate("check", specs / "counter.py", "-c", "paces={}", "--trace", file)
+    quorate("check", specs / "counter.py", "-c", "paces={}", "--save-trace", file)
     assert "the last state is a deadlock" in quorate("replay", specs / "counter.py", file).stdout
 
 
 def test_the_counterexample_of_a_variant_diverges_on_the_right_protocol(quorate, tmp_path, golden):
     """The report shows the impossible step, the guard that failed, and the steps that were available."""
     file = tmp_path / "trace.json"
-    quorate("check", "two-phase-commit-unilateral-abort", "--trace", file)
+    quorate("check", "two-phase-commit-unilateral-abort", "--save-trace", file)
     result = quorate("replay", "two-phase-commit", file)
     assert result.exit_code == 1
     golden("replay/disabled.txt", result.stdout)

@@ -14,7 +14,7 @@ def lock(specs):
 def lasso_file(quorate, lock, tmp_path):
     """A trace file with a lasso in which one client keeps taking the lock while the other waits."""
     file = tmp_path / "lasso.json"
-    assert quorate("check", lock, "--property", "served", "--trace", file).exit_code == 1
+    assert quorate("check", lock, "--property", "served", "--save-trace", file).exit_code == 1
     return file
 
 
@@ -153,7 +153,7 @@ def record_and_replay(quorate, specs, tmp_path, recorded_by, model, change=None)
     """Record a lasso that refutes the refinement of `recorded_by`, and replay it under `model`."""
     file = tmp_path / "light.json"
     spec = specs / "light.py"
-    options = ("--property", "as_light", "--no-deadlock", "--trace", file)
+    options = ("--property", "as_light", "--no-deadlock", "--save-trace", file)
     assert quorate("check", f"{spec}:{recorded_by}", *options).exit_code == 1
     if change is not None:
         edit_json(file, change)

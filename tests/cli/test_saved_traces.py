@@ -25,7 +25,7 @@ def traces(tmp_path_factory):
 
     folder = tmp_path_factory.mktemp("traces")
     for name in ("trace.json", "trace.itf.json"):
-        CliRunner().invoke(group, ["check", SPEC, "-c", "rms=2", "--trace", str(folder / name)])
+        CliRunner().invoke(group, ["check", SPEC, "-c", "rms=2", "--save-trace", str(folder / name)])
     arguments = ["check", SPEC, "-c", "rms=2", "--format", "json", "--output", str(folder / "result.json")]
     CliRunner().invoke(group, arguments)
     return {file.name: file.read_text() for file in folder.iterdir()}

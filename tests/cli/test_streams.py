@@ -37,7 +37,7 @@ def test_what_a_spec_prints_does_not_corrupt_json(quorate, talkative, command):
 def test_what_a_spec_prints_is_not_in_a_replay(quorate, talkative, tmp_path):
     """This covers output during both the import and the replay."""
     trace = tmp_path / "trace.json"
-    quorate("check", talkative, "-c", "jump=5", "--trace", trace)
+    quorate("check", talkative, "-c", "jump=5", "--save-trace", trace)
     result = quorate("replay", talkative, trace)
     assert "PASS: the trace is a behaviour of Counter" in result.stdout
     assert "ing\n" not in result.stdout

@@ -2,11 +2,9 @@
 
 import json
 from pathlib import Path
-from typing import cast
 
 import pytest
 
-from checker.engine.search.options import Engine
 from checker.library.dependencies import Dependencies, recording
 from checker.library.inputs import Aspect, Input
 from tests.one_search import check
@@ -38,15 +36,16 @@ def test_obstacle_that_only_a_step_shows(tmp_path: Path, command: str) -> None:
 
 @pytest.mark.parametrize("command", ["simulate", "matrix", "assumptions"])
 def test_engine_option(tmp_path: Path, command: str) -> None:
-    assert run(command, write(tmp_path / "spec.py", LOWERED), "--engine", "tables").exit_code == 1
+    assert run(command, write(tmp_path / "spec.py", LOWERED), "--engine", "asyncio").exit_code == 1
 
 
-@pytest.mark.parametrize("name", ["asyncio", "tables"])
-def test_the_engine_has_two_names(tmp_path: Path, name: str) -> None:
+def test_data_calls_the_asyncio_engine_tables(tmp_path: Path) -> None:
     spec = write(tmp_path / "spec.py", LOWERED)
-    assert "engine asyncio" in " ".join(run("check", spec, "--engine", name, "--verbose").stdout.split())
-    assert json.loads(run("check", spec, "--engine", name, "--format", "json").stdout)["engine"] == "tables"
-    assert check(load(tmp_path / "spec.py", LOWERED), engine=cast(Engine, name)).engine == "tables"
+    assert "engine asyncio" in " ".join(run("check", spec, "--engine", "asyncio", "--verbose").stdout.split())
+    assert (
+        json.loads(run("check", spec, "--engine", "asyncio", "--format", "json").stdout)["engine"] == "tables"
+    )
+    assert check(load(tmp_path / "spec.py", LOWERED), engine="asyncio").engine == "tables"
 
 
 @pytest.mark.parametrize("edits", [LEARNS, LATE])
@@ -103,5 +102,5 @@ def test_verdict_is_not_cached(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.delenv("QUORATE_NO_CACHE")
     spec = write(tmp_path / "spec.py", FIXED, LOWERED, ("import asyncio\n", ""))
     for _ in range(2):
-        result = run("check", spec, "--engine", "tables", "--format", "json")
+        result = run("check", spec, "--engine", "asyncio", "--format", "json")
         assert json.loads(result.output)["from_cache"] is None

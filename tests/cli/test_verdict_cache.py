@@ -45,10 +45,10 @@ def test_a_repeated_check_is_cached(check, quorate):
 
 def test_a_cached_violation_includes_its_counterexample(check, quorate):
     assert check("-c", "most=1") == (False, 1)
-    result = quorate("check", "spec.py", "-c", "most=1", "--trace", "trace.json")
+    result = quorate("check", "spec.py", "-c", "most=1", "--save-trace", "trace.json")
     assert (CACHED in result.stdout, result.exit_code) == (True, 1)
     assert "counterexample of 1 step" in result.stdout
-    quorate("check", "spec.py", "-c", "most=1", "--trace", "fresh.json", "--no-cache")
+    quorate("check", "spec.py", "-c", "most=1", "--save-trace", "fresh.json", "--no-cache")
     assert Path("trace.json").read_text() == Path("fresh.json").read_text()
 
 

@@ -84,7 +84,7 @@ def test_an_interrupted_check_is_inconclusive(quorate, monkeypatch):
     assert_verdict(quorate("check", "two-phase-commit", "-c", "rms=5", "--no-cache"), 3, "interrupted")
 
 
-@pytest.mark.parametrize("option", ["--save-trace", "--trace", "--output"])
+@pytest.mark.parametrize("option", ["--save-trace", "--output"])
 def test_messages_about_files_do_not_follow_the_verdict(quorate, tmp_path, option):
     assert_verdict(
         quorate("check", "counter.py", "-c", "jump=5", option, tmp_path / "file"), 1, "stays_below"

@@ -83,7 +83,7 @@ def test_the_compiler_from_pypi_runs(project: Path) -> None:
 def test_the_command_and_its_worker_processes_run(project: Path, entry: str) -> None:
     script = [str(Path(sys.executable).with_name("quorate"))]
     command = script if entry == "script" else [sys.executable, "-m", "quorate"]
-    arguments = ["sim", "heartbeat-nodes", "--runs", "2", "--jobs", "1", "--seconds", "1"]
+    arguments = ["cluster", "simulate", "heartbeat-nodes", "--runs", "2", "--jobs", "1", "--seconds", "1"]
     result = subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=300)
     assert (result.returncode, result.stderr) == (0, "")
 

@@ -26,7 +26,7 @@ class Mine(TwoPhaseCommit):
 '''
 TEST = """
 {more}
-from checker import check
+from quorate import check
 from {module} import Mine
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 

@@ -186,7 +186,6 @@ def test_a_file_that_imports_its_namesake_gets_the_library_name_in_the_error() -
     [
         ("api.py", "from checker.api import check"),
         ("report.py", "from checker import report"),
-        ("__init__.py", "from checker import check"),
     ],
 )
 def test_clash_in_checker_is_an_error_only_if_imported(file: str, statement: str) -> None:

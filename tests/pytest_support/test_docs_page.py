@@ -20,7 +20,7 @@ def test_the_plugin_can_be_switched_off(pytester: pytest.Pytester) -> None:
     """The test uses the plugin name that the page gives."""
     pytester.makepyfile(
         """
-    from checker import check
+    from quorate import check
     from specs.transactions.two_phase_commit import TwoPhaseCommitUnilateralAbort
 
     def test_broken():

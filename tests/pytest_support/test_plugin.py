@@ -10,7 +10,7 @@ assert checker.api
 """Loaded before the runs below, each of which forgets the modules that were loaded in it."""
 
 BROKEN = """
-    from checker import check
+    from quorate import check
     from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
     def test_broken():
@@ -92,7 +92,7 @@ def test_an_assertion_of_the_result_itself_fails_and_shows_the_counterexample(
 
 
 DOUBTFUL = """
-    from checker import check
+    from quorate import check
     from checker.lang import Model, action, always, frozen, initial
 
     @frozen
@@ -153,7 +153,7 @@ def test_a_check_in_a_fixture_counts(pytester: pytest.Pytester) -> None:
         pytester,
         """
     import pytest
-    from checker import check
+    from quorate import check
     from specs.transactions.two_phase_commit import TwoPhaseCommitUnilateralAbort
 
     @pytest.fixture

@@ -1,31 +1,37 @@
-"""A user's program for the released version, as its documentation has it; it ran with that version, word for word."""
+"""A user's program that follows the docs of the released version. It prints the same with that version."""
 
 from enum import Enum
 from typing import Annotated
 
-from checker import check, simulate
-from checker.api import prove
-from checker.history import Budget, Operation, judge, read_history
-from checker.lang import (
+from quorate import (
     Between,
+    Evidence,
+    HistoryBudget,
     Map,
     MaxLen,
     Model,
+    Operation,
+    Result,
     Size,
     Sort,
     action,
     always,
+    check,
+    check_history,
     evolve,
     final,
     frozen,
     initial,
     lemma,
+    prove,
+    read_history,
     refines,
+    simulate,
     sometimes,
+    state_machine,
+    values,
 )
-from checker.result.result import Evidence, Result
-from checker.testing.machine import state_machine
-from checker.testing.strategies import values
+
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import RM, Prepared, TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
@@ -114,12 +120,12 @@ def main() -> None:
     assert result["one_holder"].verdict.evidence is Evidence.EXHAUSTIVE
     print("states", result.states.distinct, result.states.generated, result.states.depth)
     broken = check(TwoPhaseCommitUnilateralAbort(rms=2), engine="python")
-    found = broken["no_disagreement"]
+    found = broken["consistency"]
     assert found.verdict.evidence is Evidence.VIOLATED
     assert found.trace is not None
     print("steps", len(found.trace.steps) - 1)
     print("simulated", simulate(Lock(), behaviours=5, depth=10, seed=1, engine="python").holds)
-    print("proved", prove(TwoPhaseCommit(rms=2), timeout_s=300)["no_disagreement"].verdict.evidence.name)
+    print("proved", prove(TwoPhaseCommit(rms=2), timeout_s=300)["consistency"].verdict.evidence.name)
     commit = TwoPhaseCommit(rms=2)
     after = commit.rm_prepares(commit.start(), RM(1))
     print("sent", after is not None and after.sent == {Prepared(RM(1))})
@@ -129,7 +135,9 @@ def main() -> None:
     ]
     print(
         "history",
-        judge(operations, model="linearizable", object="register", budget=Budget(seconds=60)).verdict,
+        check_history(
+            operations, model="linearizable", object="register", budget=HistoryBudget(seconds=60)
+        ).verdict,
     )
     print(
         "there",

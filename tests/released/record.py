@@ -1,13 +1,13 @@
 """Records what the checkout offers and stores, for a release: `python -m tests.released.record VERSION`.
 
-The names, options and routes are added to the JSON files in this folder, and the stored files go into the folder VERSION.
+The documented names, the options and the routes replace those in the JSON files of this folder, and the stored files go into the folder VERSION.
 The tests of this folder must pass first, because today's signatures and routes replace the recorded ones.
 Then add VERSION to `RELEASES`, and run this.
 """
 
 import inspect
 import json
-import pkgutil
+import re
 import shlex
 import shutil
 import subprocess
@@ -17,14 +17,12 @@ import tempfile
 from collections.abc import Iterable, Iterator
 from contextlib import chdir
 from enum import EnumType
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 import click
 import quorate
 
-import specs
 from checker.cli.app import group
 from checker.engine.native.partitions import checkpoint
 from impl.cluster.client import Client
@@ -79,10 +77,6 @@ def archive(target: Path, folder: Path, files: Iterable[Path]) -> None:
             packed.add(file, file.relative_to(folder))
 
 
-def load(name: str) -> dict[str, Any]:
-    return json.loads((HERE / name).read_text())
-
-
 def save(name: str, table: dict[str, Any]) -> None:
     """Write one entry on each line, so that a diff shows which have changed."""
     lines = (f"{json.dumps(key)}: {json.dumps(value, separators=(',', ':'))}" for key, value in table.items())
@@ -104,41 +98,37 @@ def list_arguments(value: Any) -> list[str] | None:
     return [each.name if each.default is each.empty else f"{each.name}=" for each in named]
 
 
-def record_names() -> None:
-    names, members = load("names.json"), load("members.json")
-    for name in sorted({*quorate.__all__} - names["quorate"].keys()):
-        value = getattr(quorate, name)
-        names["quorate"][name] = list_arguments(value)
-        if isinstance(value, type):
-            members[f"quorate:{name}"] = []
-    for _, module_name, _ in pkgutil.walk_packages(specs.__path__, "specs."):
-        module = import_module(module_name)
-        for name, value in vars(module).items():
-            if not name.startswith("_") and getattr(value, "__module__", None) == module.__name__:
-                names.setdefault(module_name, {}).setdefault(name, None)
-    for module_name, signatures in names.items():
-        for name in [name for name, arguments in signatures.items() if arguments is not None]:
-            signatures[name] = list_arguments(getattr(import_module(module_name), name))
-    for path, known in members.items():
-        module_name, name = path.split(":")
-        members[path] = sorted({*known, *list_members(getattr(import_module(module_name), name))})
+def record_names(root: Path) -> None:
+    """Record the names of `quorate`, what the docs import from the library, and the members that the docs mention."""
+    files = [root / "README.md", *(root / "docs").rglob("*")]
+    docs = "\n".join(file.read_text() for file in files if file.suffix in (".md", ".py", ".ipynb"))
+    words = set(re.findall(r"\w+", docs))
+    shown = {"quorate": set(dir(quorate)) & words}
+    for module, imported in re.findall(r"from (specs\.[\w.]+) import (\([^)]*|[\w, ]+)", docs):
+        shown.setdefault(module, set()).update(re.findall(r"(?<! as )\b(?!as\b)\w+", imported))
+    names, members = {}, {}
+    for module in sorted(shown):
+        for name in sorted(shown[module]):
+            value = getattr(__import__(module, fromlist=[name]), name)
+            names.setdefault(module, {})[name] = list_arguments(value)
+            if isinstance(value, type) and (known := words.intersection(list_members(value))):
+                members[f"{module}:{name}"] = sorted(known)
     save("names.json", names)
-    save("members.json", {path: known for path, known in members.items() if known})
+    save("members.json", members)
 
 
 def list_members(cls: type) -> Iterator[str]:
     """Yield the public attributes of a class, without those that it inherits from Python or a dependency."""
     for base in cls.__mro__:
-        if base.__module__.partition(".")[0] in ("checker", "impl", "specs"):
+        if base.__module__.partition(".")[0] in ("checker", "quorate"):
             yield from (name for name in vars(base) if not name.startswith("_") and hasattr(cls, name))
 
 
 def record_options() -> None:
-    options = load("options.json")
-    for path, command in list_commands(group):
-        shown = [each for each in command.params if not getattr(each, "hidden", False)]
-        flags = {flag for each in shown for flag in (*each.opts, *each.secondary_opts)}
-        options[path] = sorted({*options.get(path, ()), *flags})
+    options = {
+        path: sorted({flag for each in command.params for flag in (*each.opts, *each.secondary_opts)})
+        for path, command in list_commands(group)
+    }
     save("options.json", options)
 
 
@@ -223,7 +213,7 @@ def record_write_ahead_log(target: Path) -> None:
 def main(version: str) -> None:
     target = HERE / version
     target.mkdir(exist_ok=True)
-    record_names()
+    record_names(HERE.parents[1])
     record_options()
     with tempfile.TemporaryDirectory() as folder, chdir(folder):
         copy_specs(version, Path(folder))

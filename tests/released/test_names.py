@@ -1,4 +1,4 @@
-"""The names, arguments, options and import paths of released versions still exist, with the same meaning."""
+"""The names, arguments and options that the docs of the released version show still exist."""
 
 import inspect
 import json
@@ -12,8 +12,6 @@ import click
 import pytest
 
 from checker.cli.app import group
-from checker.library import imports
-from checker.library.imports import MOVED
 
 HERE = Path(__file__).parent
 NAMES: dict[str, dict[str, list[str] | None]] = json.loads((HERE / "names.json").read_text())
@@ -47,7 +45,7 @@ def lacks(found: Any, said: list[str]) -> list[str]:
 @pytest.mark.parametrize("module", NAMES)
 def test_every_name_keeps_its_signature(module: str) -> None:
     """New arguments may be added after the existing ones, with defaults."""
-    there = import_module(module)
+    there = __import__(module, fromlist=list(NAMES[module]))
     assert [name for name in NAMES[module] if not hasattr(there, name)] == []
     wrong = {
         name: lacks(getattr(there, name), said) for name, said in NAMES[module].items() if said is not None
@@ -73,44 +71,11 @@ def test_every_command_keeps_its_options(command: str) -> None:
     assert set(OPTIONS[command]) <= now
 
 
-@pytest.mark.parametrize("old", MOVED)
-def test_a_module_that_has_moved_is_found_by_its_old_name(old: str) -> None:
-    """Both names give the same module object, so its classes are not duplicated."""
-    assert import_module(old) is import_module(MOVED[old])
-    assert import_module(old).__spec__.name == MOVED[old]
+def test_views_can_be_imported_as_a_module() -> None:
+    from quorate import views
+    from quorate.views import Cell
 
-
-@pytest.mark.parametrize("package", ["checker.history", "quorate.history"])
-def test_an_old_path_does_not_replace_a_function_with_its_module(package: str) -> None:
-    assert callable(import_module(f"{package}.judge").check_history)
-    assert callable(import_module(package).judge)
-
-
-def test_a_folder_left_empty_by_an_update_does_not_hide_a_moved_module(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Git leaves folders that contain only `__pycache__` behind."""
-    (tmp_path / "checker" / "why" / "__pycache__").mkdir(parents=True)
-    monkeypatch.setattr(imports, "ROOT", str(tmp_path))
-    found = imports.LibraryFinder().find_spec("checker.why")
-    assert found is not None
-    assert found.loader is not None
-    assert found.loader.create_module(found) is import_module("checker.engine.why")
-
-
-def test_checker_library_still_exports_its_functions() -> None:
-    """The package used to be a single module."""
-    from checker.library import find
-    from checker.library.discovery import find as today
-
-    assert find is today
-
-
-def test_a_function_of_checker_library_can_be_the_first_import() -> None:
-    """No other part of Quorate is loaded at that point."""
-    code = "from checker.library import find; print(find.__module__)"
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, cwd=HERE.parents[1])
-    assert (done.stdout, done.stderr) == ("checker.library.discovery\n", "")
+    assert Cell is views.Cell
 
 
 def test_a_users_program_prints_what_it_did_with_the_released_version() -> None:

@@ -9,7 +9,7 @@ import pytest
 from attrs import evolve
 
 from checker.api import check_model as check
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.cli.output import Destination
 from checker.library.discovery import find
 from checker.report import as_json, junit

@@ -72,7 +72,7 @@ def test_every_option_of_a_union_is_a_class_for_python(value: object, type_: Uni
 def trace(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a counterexample with options, several record types, sets and maps."""
     file = tmp_path_factory.mktemp("itf") / "paxos.itf.json"
-    CliRunner().invoke(group, ["check", "paxos-ignores-promise", "--trace", str(file)])
+    CliRunner().invoke(group, ["check", "paxos-ignores-promise", "--save-trace", str(file)])
     return file
 
 

@@ -121,7 +121,7 @@ def test_two_instances_of_one_spec_are_two_tests() -> None:
         return {(case.get("classname"), case.get("name")) for case in suites_of(result).iter("testcase")}
 
     two, three = (named(check(TwoPhaseCommit(rms=rms), temporal=False)) for rms in (2, 3))
-    assert ("two-phase-commit", "no_disagreement (rms=2)") in two
+    assert ("two-phase-commit", "consistency (rms=2)") in two
     assert not two & three
 
 

@@ -9,12 +9,12 @@ import pytest
 from attrs import evolve
 
 from checker.api import check_model as check
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.frontend.display.notebook import InNotebook
 from checker.report.notebook import html
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import Version
-from checker.tools.history.judge import judge
+from checker.tools.history.judge import check_history
 from checker.tools.history.operations import Operation
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
@@ -77,7 +77,7 @@ def test_no_text_of_a_spec_is_markup() -> None:
 
 
 def test_histories_traces_and_properties_are_shown() -> None:
-    outcome = judge(HISTORY)
+    outcome = check_history(HISTORY)
     assert str(outcome) == "3 operations on a register: violated: not linearizable"
     assert "data:image/svg+xml" in read(outcome)[0]
     prop = BROKEN["consistency"]

@@ -228,7 +228,7 @@ class Hires(Model[Hiring]):
         return not s.resumes.locked
 
 
-@pytest.mark.parametrize("engine", ["python", "tables"])
+@pytest.mark.parametrize("engine", ["python", "asyncio"])
 def test_the_name_of_a_service_is_not_taken_for_a_word_of_the_label(engine: str) -> None:
     assert re.match(r"[\d-]+  put\(True\) ", report(Hires(), engine=engine)[1])
 
@@ -237,10 +237,10 @@ def test_coroutines_that_are_run_have_the_same_rows() -> None:
     def rows(engine: str) -> list[str]:
         return sorted(text[1:] for text in report(Lock(), engine=engine))
 
-    assert rows("tables") == rows("python")
+    assert rows("asyncio") == rows("python")
 
 
-@pytest.mark.parametrize("engine", ["python", "tables"])
+@pytest.mark.parametrize("engine", ["python", "asyncio"])
 def test_a_step_that_only_reads_shows_its_statement_and_locals(engine: str) -> None:
     words = [text.split(maxsplit=1)[-1].split() for text in report(LostUpdate(), engine=engine)[1:3]]
     assert [" ".join(word) for word in words] == ["old = count old = 0 # old = s.count"] * 2

@@ -2,8 +2,7 @@
 
 import pytest
 
-from checker.lang import CancelTimer, Map, Send, SetTimer, evolve
-from specs.consensus.raft import pre_vote_server as released
+from checker.lang import CancelTimer, Send, SetTimer, evolve
 from specs.consensus.raft.pre_vote import (
     Connected,
     Message,
@@ -19,10 +18,8 @@ from specs.consensus.raft.server import (
     Command,
     Entry,
     Node,
-    RequestVote,
     Role,
     Timer,
-    VoteReply,
 )
 
 ONE, TWO, THREE = Node(1), Node(2), Node(3)
@@ -140,17 +137,3 @@ def test_deposing_a_leader_that_is_heard_violates_stickiness() -> None:
     for patient in ({ONE}, {TWO, THREE}):
         impatient = evolve(deposed, history=evolve(w.history, patient=frozenset(patient)))
         assert MODEL.leader_stickiness(impatient)
-
-
-def test_the_names_of_released_versions_build_the_same_servers_and_messages() -> None:
-    """Their servers had no logs."""
-    nobody: frozenset[Node] = frozenset()
-    assert released.Server(1, None, released.Role.FOLLOWER, True, nobody) == HEARING
-    candidate = released.Server(1, None, released.Role.PRE_CANDIDATE, False, frozenset({TWO}))
-    assert candidate == MODEL.timeout(TWO, WAITING, Timer.ELECTION)[0]
-    assert released.RequestVote(2) == RequestVote(2, 0, 0)
-    assert released.VoteReply is VoteReply
-    following, effects = MODEL.receive(TWO, candidate, ONE, released.Heartbeat(1))
-    assert following == HEARING
-    assert effects[0] == Send(ONE, released.HeartbeatReply(1))
-    assert following.next_index == Map({ONE: 1, TWO: 1, THREE: 1})

@@ -14,14 +14,13 @@ import pytest
 
 from checker.lang import CancelTimer, Receive, Reply, Request, Send, SetTimer, Start, Timeout
 from checker.lang.errors import Location
-from checker.tools.history import judge
+from checker.tools.history import check_history
 from checker.tools.history.events import pair_events, parse_event
 from specs.consensus import paxos_register_node as paxos
 from specs.consensus.consensus import Acceptor
 from specs.consensus.zab_messages import Node
 from specs.consensus.zab_store_server import Forward, ZabStoreServer
-from specs.consistency.histories import Replica
-from specs.consistency.requests import Get, Put
+from specs.consistency.requests import Get, Put, Replica
 from specs.consistency.sequential_server import SequentialServer
 from specs.consistency.timestamp_replica import TimestampReplica
 from specs.counters import counter_replica as counter
@@ -189,7 +188,7 @@ def test_a_store_is_consistent_and_recovers(name: str, model: str, seed: int) ->
         assert {simulation.call(node, Get(simulation.new_id(), KEYS[0])) for node in simulation.nodes} == {
             value
         }
-    assert judge(simulation.history(), object="register", model=model).holds
+    assert check_history(simulation.history(), object="register", model=model).holds
 
 
 @pytest.mark.parametrize("seed", range(20))

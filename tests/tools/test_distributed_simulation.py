@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.engine.search.options import CheckOptions, Walks
 from checker.library.discovery import find
 from checker.tools import distributed_simulation

@@ -15,8 +15,7 @@ from checker.engine.search.budget import Budget, Meter, ProgressSink
 from checker.engine.search.storage import DiskOptions, RayOptions
 from checker.lang.errors import CallError, suggestion
 
-Engine = Literal["auto", "python", "native", "asyncio", "tables"]
-"""`tables` is the former name of `asyncio`."""
+Engine = Literal["auto", "python", "native", "asyncio"]
 
 Order = Literal["bfs", "dfs"]
 
@@ -27,11 +26,6 @@ MAX_WORKERS = 1024
 def processors() -> int:
     """Return the number of processors that this process may use."""
     return os.process_cpu_count() or 1
-
-
-def resolve_engine(name: Engine) -> Engine:
-    """Return the current name of an engine."""
-    return "asyncio" if name == "tables" else name
 
 
 @frozen
@@ -73,7 +67,7 @@ class CheckOptions:
     search: Order = "bfs"
     budget: Budget = field(factory=Budget)
     seed: int | None = None
-    engine: Engine = field(default="auto", converter=resolve_engine)
+    engine: Engine = "auto"
     workers: int | None = None
     compact_bits: int | None = None
     symmetry: bool = True

@@ -26,20 +26,12 @@ class DiskOptions:
     arguments: dict[str, Any] = Factory(dict)
 
 
-@frozen(init=False)
+@frozen
 class RayOptions:
     """Options for a distributed search. `address` is that of a Ray cluster, or "local" for this machine only.
 
-    `workers` is the number of processes that hold states, by default one on each machine. `keepers` is an alias.
+    `workers` is the number of processes that hold states, by default one on each machine.
     """
 
     address: str
-    workers: int | None
-
-    def __init__(self, address: str, workers: int | None = None, *, keepers: int | None = None) -> None:
-        self.__attrs_init__(address, workers if keepers is None else keepers)
-
-    @property
-    def keepers(self) -> int | None:
-        """An alias of `workers`."""
-        return self.workers
+    workers: int | None = None

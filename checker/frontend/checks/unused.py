@@ -18,23 +18,20 @@ import attrs
 from checker.frontend.bytecode import names_in
 from checker.frontend.checks.node_protocols import format_annotation
 from checker.frontend.classes import domains_of, methods_in, modules_of, unwrap, user_classes
-from checker.frontend.display.process_view import format_place
-from checker.frontend.marks import Marked, role_of
+from checker.frontend.marks import Marked
 from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
-from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED
+from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
-from checker.lang.former_names import aliases_in, former_names, may_clash
 from checker.lang.goals import Goal
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
-from checker.lang.node_handlers import is_generated_cluster, parts_of
-from checker.lang.owners import Owner, is_quorate_module, is_user_class, owner_of
+from checker.lang.node_handlers import is_generated_cluster
+from checker.lang.owners import is_quorate_module, is_user_class
 from checker.lang.protocol import HANDLERS, C, M, NodeProtocol, T
-from checker.lang.reachable_strings import find_reachable_strings
 from checker.lang.temporal import Formula
 
 MIN_SIMILARITY = 0.75
@@ -50,7 +47,6 @@ def find_unused(cls: type[Model[Any]], state: type[Any], marked: Marked) -> Iter
     yield from methods
     if not any(problem.code == MISSPELT_HANDLER for problem in methods):
         yield from _check_handlers(cls)
-    yield from _check_name_clashes(cls)
     yield from _check_module_functions(cls, state)
     yield from _check_post_init(cls)
     yield from _check_durability_marks(cls, state)
@@ -106,7 +102,7 @@ def _is_used_by_sibling(cls: type[Any], name: str) -> bool:
 
 def _check_methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Report uncalled methods that look like a misspelt handler or override, or seem to lack a decorator."""
-    read = _used_names(cls) | picture_hooks(cls) | aliases_in(cls)
+    read = _used_names(cls) | picture_hooks(cls)
     for owner in reversed(user_classes(cls)):
         for name, function in vars(owner).items():
             if name.startswith("_") or not inspect.isfunction(function) or name in marked or name in read:
@@ -210,52 +206,6 @@ def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str
     return "action" if takes_state else "initial"
 
 
-def _check_name_clashes(cls: type[Any]) -> Iterator[Problem]:
-    """Report a user's own method whose name a library property took later, so that one replaces the other."""
-    owners = list(filter(may_clash, user_classes(cls)))
-    aliases = aliases_in(cls)
-    for name, former in former_names(cls).items():
-        if former not in aliases:
-            continue
-        # `link_names` copies a definition into subclasses, so the last owner is the one that wrote it.
-        definitions = {id(vars(owner)[name]): owner for owner in owners if name in vars(owner)}
-        for owner in definitions.values():
-            function = unwrap(vars(owner)[name])
-            if function and _is_intended_override(function, name, former):
-                continue
-            users = {each.__name__ for each in _own_functions(owners) if name in names_in(each.__code__)}
-            users.discard(name)
-            if users or role_of(vars(owner)[name]):
-                how = f"used by `{min(users)}`" if users else "decorated"
-                yield note(
-                    "unused/name-clash",
-                    f"`{name}` of `{owner.__name__}` is {how}, but the library has renamed `{former}` to `{name}`, "
-                    f"so one replaces the other: rename yours, or name it `{former}` to override",
-                    source.at_function(function) if function else source.at_class(owner),
-                )
-
-
-def _is_intended_override(function: FunctionType, name: str, former: str) -> bool:
-    """True if a method has the former name, or extends the inherited method."""
-    return function.__name__ == former or {"super", name} <= set(names_in(function.__code__))
-
-
-def _own_functions(owners: list[type[Any]]) -> list[FunctionType]:
-    """Return the methods of these classes, their domains, and the user's functions that those call."""
-    functions = [
-        each
-        for owner in owners
-        for method in methods_in(owner).values()
-        for each in (method, *domains_of(method))
-    ]
-    for function in functions:
-        for name in names_in(function.__code__):
-            callee = unwrap(function.__globals__.get(name))
-            if callee and callee not in functions and owner_of(callee.__code__.co_filename) is Owner.USER:
-                functions.append(callee)
-    return functions
-
-
 def _check_post_init(cls: type[Any]) -> Iterator[Problem]:
     """Report `__post_init__`, which dataclasses call but attrs does not."""
     for owner in user_classes(cls):
@@ -274,7 +224,6 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
     """Report the events of a node protocol that have no handler, or of which only some are tried."""
     if not issubclass(cls, NodeProtocol):
         return
-    text_fields = []
     for record, name, kind in getattr(cls, SAMPLED, ()):
         constant = SAMPLE_CONSTANTS[kind]
         if not any(constant in vars(owner) and not is_generated_cluster(owner) for owner in cls.__mro__):
@@ -286,10 +235,6 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
             if kind is str:
                 text += ". If the field holds one of a few commands, list them with `Literal`."
             yield note("model/sampled-request", text, source.at_field(record, name))
-        elif kind is str:
-            text_fields.append(f"{record.__name__}.{name}")
-    if text_fields:
-        yield from _check_unsent_strings(cls, text_fields[0])
     arguments = type_arguments(cls, NodeProtocol)
     events = ((M, "messages", "receive"), (T, "timers", "timeout"), (C, "commands", "request"))
     for parameter, what, handler in events:
@@ -306,20 +251,6 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
                 "ignored: write one, even if it only returns the node unchanged",
                 source.at_class(cls),
             )
-
-
-def _check_unsent_strings(cls: type[Any], field: str) -> Iterator[Problem]:
-    """Report the constant strings of the handlers that clients never send, although a request could hold them."""
-    reachable = find_reachable_strings([part.code for part in parts_of(cls)])
-    if unsent := [text for text in reachable if text not in getattr(cls, MENTIONED)]:
-        shown = ", ".join(map(repr, unsent[:3])) + (f" and {len(unsent) - 3} more" if unsent[3:] else "")
-        at = reachable[unsent[0]]
-        where = f" ({format_place(at)})" if at else ""
-        text = (
-            f"the handlers use {shown}{where}, which clients never send as `{field}`, so a comparison with that "
-            "would not be checked. List what clients send with `Literal`."
-        )
-        yield note("model/sampled-request", text, at)
 
 
 def _find_handler_lookalike(cls: type[Any], handler: str) -> str:

@@ -37,7 +37,6 @@ from checker.frontend.processes import list_needs_to_run, read_identity
 from checker.lang import source
 from checker.lang.errors import Errors, Location, QuorateError, SpecError
 from checker.lang.extensions import method_hints
-from checker.lang.former_names import keep_aliases
 from checker.lang.hints import field_hints, type_arguments
 from checker.lang.introspection import signature
 from checker.lang.model import Model, Role, always, final, initial, lemma, sometimes
@@ -308,7 +307,6 @@ class _Assembly:
         cls: type[Model[Any]] = vars(module)[self.name]
         cls.__doc__ = self.cls.__doc__
         state, lowering = vars(module)[self.module.state], self._describe(cls, text)
-        keep_aliases(cls, self.cls)
         setattr(state, HAS_PROCESSES, True)
         setattr(cls, LOWERING, lowering)
         positions = list(lowering.positions.values())

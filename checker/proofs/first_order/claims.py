@@ -6,7 +6,7 @@ claim for each path through it. If a step does not affect a conjunct, the formul
 identical, and no claim is needed.
 """
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from copy import copy
 
@@ -89,11 +89,10 @@ class Claims:
             except Unsupported as error:
                 self.unsupported[conjunct.name] = error
 
-    def copy(self, without: Container[str] = ()) -> Claims:
+    def copy(self) -> Claims:
         """Return claims to which conjuncts can be added without affecting these."""
         other = copy(self)
-        other.predicates = {name: x for name, x in self.predicates.items() if name not in without}
-        other.pre_state = {name: x for name, x in self.pre_state.items() if name not in without}
+        other.predicates, other.pre_state = dict(self.predicates), dict(self.pre_state)
         other.unsupported, other._after = dict(self.unsupported), (None, {})
         return other
 

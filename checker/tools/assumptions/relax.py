@@ -28,7 +28,6 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import records, source
 from checker.lang.errors import CallError, SpecError, suggestion
-from checker.lang.former_names import aliases_in, declared_name, stable_name, with_suffix
 from checker.lang.hints import durability, function_hints, members, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import ROLE, Model, constants_of
@@ -96,7 +95,6 @@ def waived_by(model: Model[Any]) -> list[Waived]:
 def without(model: Model[Any], name: str) -> Assumption:
     """Return the assumption with this name. Raises CallError if the model has none."""
     assumptions = {assumption.name: assumption for assumption in assumptions_of(model)}
-    name = next((current for current in assumptions if stable_name(current) == name), name)
     if name not in assumptions:
         raise CallError(
             "call/unknown-assumption",
@@ -177,7 +175,7 @@ def _fairness_of_methods(declaration: Declaration) -> Iterator[Assumption]:
             description = f"no {title}" if several else _describe_absence(method.function)
             yield Assumption(
                 "fairness",
-                with_suffix(method.name, f": {kind[0]} {', '.join(kind[1])}") if several else method.name,
+                f"{method.name}: {kind[0]} {', '.join(kind[1])}" if several else method.name,
                 description,
                 evolve(declaration, fairness=fairness),
             )
@@ -212,10 +210,8 @@ def _premises(model: Model[Any], declaration: Declaration) -> Iterator[Assumptio
 
 def _helpers(model: Model[Any]) -> list[str]:
     """Return the names of the undecorated methods that take no arguments and return a formula."""
-    names, aliases = [], aliases_in(type(model))
+    names = []
     for name in dict.fromkeys(name for owner in reversed(type(model).__mro__) for name in vars(owner)):
-        if name in aliases:
-            continue
         function = inspect.getattr_static(type(model), name)
         if not inspect.isfunction(function) or hasattr(function, ROLE) or name.startswith("__"):
             continue
@@ -255,8 +251,7 @@ def _drop_helper(declaration: Declaration, name: str) -> Assumption:
     """Return the assumption that a helper method states. In its relaxed model, the method is trivially true."""
     function = inspect.getattr_static(type(declaration.model), name)
     model = _override_methods(declaration.model, {name: lambda _: all_of()})
-    title = declared_name(type(declaration.model), name)
-    return Assumption("fairness", title, _describe_absence(function), declare(model))
+    return Assumption("fairness", name, _describe_absence(function), declare(model))
 
 
 def _describe_absence(function: Callable[..., Any]) -> str:

@@ -45,7 +45,6 @@ from checker.frontend.classes import unwrap, user_classes
 from checker.frontend.probe import ending_probes_when
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
-from checker.lang.former_names import declared_names
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.introspection import own_annotations
 from checker.lang.model import constants_of, identify
@@ -91,11 +90,6 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
 
     Raises SpecError for an error in either version, and CallError for an invalid request.
     """
-    request = attrs.evolve(
-        request,
-        properties=request.properties and declared_names(new.cls, request.properties),
-        lemmas=declared_names(new.cls, request.lemmas),
-    )
     searching = Searching(request)
     if request.progress is not None:
         request.progress(Progress(0, 0, 0, 0, 0, 0, about="reading both versions", compiling=True))

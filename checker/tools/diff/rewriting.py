@@ -21,7 +21,6 @@ from checker.frontend.methods import Method, calls_in, mangled, name_of_model
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.extensions import extended_types, is_larger_record, method_hints
-from checker.lang.former_names import keep_aliases
 from checker.lang.hints import function_hints, readable_hints, type_arguments
 from checker.lang.introspection import (
     annotated_namespace,
@@ -198,7 +197,6 @@ def derived(
     sys.modules[module.__name__] = module
     cls = types.new_class(name, (base, *more_bases), exec_body=lambda body: body.update(namespace))
     cls = cls if issubclass(base, BaseNode) else as_model(cls)
-    keep_aliases(cls, base)
     setattr(module, name, cls)
     return cls
 

@@ -118,9 +118,6 @@ def check_history(
     )
 
 
-judge = check_history
-"""An alias of `check_history`, kept for backward compatibility."""
-
 NOTHING_CERTAIN = "no operation is known to have taken effect, so nothing was checked"
 NOTHING_ASKED = "no read completed, so nothing was checked"
 """The reason given for a vacuous history, in which no response could have been wrong."""

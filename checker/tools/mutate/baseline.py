@@ -32,7 +32,6 @@ from attrs import evolve, field, frozen
 
 from checker.files.toml import read_toml
 from checker.lang.errors import CallError, Location
-from checker.lang.former_names import current_name, stable_name
 from checker.result.mutation import SURVIVES, MutantResult
 
 REQUIRED_KEYS = ("spec", "method", "text", "reason")
@@ -60,9 +59,8 @@ class Accepted:
         return f"{self.method}: `{self.text}`{change}"
 
     def matches(self, mutant: MutantResult) -> bool:
-        """True if this entry matches the mutant. It may use either name of a renamed property."""
-        names = current_name(mutant.method), stable_name(mutant.method)
-        same = self.method in names and self.text == mutant.text
+        """True if this entry matches the mutant."""
+        same = self.method == mutant.method and self.text == mutant.text
         return same and self.instead in (None, mutant.instead)
 
 

@@ -34,7 +34,6 @@ from checker.frontend.per_class import once_per_class
 from checker.lang import source
 from checker.lang.consistency import is_monitor
 from checker.lang.errors import Location, SpecError
-from checker.lang.former_names import Renamed, declared_name
 from checker.lang.hints import durability, members, type_arguments
 from checker.lang.introspection import copy_function
 from checker.lang.model import Choice
@@ -89,17 +88,10 @@ class Mutant:
 
     @property
     def title(self) -> str:
-        """The name of the mutated function, with its class, as in the source. A renamed property knows both names."""
+        """The name of the mutated function, with its class, as in the source."""
         if self.in_place:
             return str(self.method.function.__code__.co_qualname.replace("<locals>.", ""))
-        owner, function = self.method.owner, self.method.function
-        name = declared_name(owner, self.method.name)
-        if not isinstance(name, Renamed):
-            return f"{owner.__name__}.{name}"
-        written = name.former if function.__name__ == name.former else name.current
-        # Linking the two names also copies a mixin's method to the model.
-        owner = next((base for base in reversed(owner.__mro__) if vars(base).get(written) is function), owner)
-        return Renamed.of(*(f"{owner.__name__}.{each}" for each in (written, name.current, name.former)))
+        return f"{self.method.owner.__name__}.{self.method.name}"
 
     @property
     def lines(self) -> range:

@@ -22,7 +22,6 @@ from checker.frontend.methods import PROPERTIES
 from checker.frontend.per_class import once_per_class
 from checker.frontend.probe import ending_probes_when
 from checker.lang.errors import CallError, SpecError
-from checker.lang.former_names import declared_name
 from checker.lang.model import constants_of
 from checker.library.constants import instantiate
 from checker.library.discovery import find, is_path
@@ -255,7 +254,7 @@ def accepted_for(request: MutationRequest, cls: type[Any], about: MutationTarget
     return [
         entry
         for entry in read_baseline(file, request.spec)
-        if (declared_name(cls, entry.method.rpartition(".")[2]) in properties) == (about == "properties")
+        if (entry.method.rpartition(".")[2] in properties) == (about == "properties")
     ]
 
 

@@ -33,7 +33,6 @@ from checker.engine.search.options import CheckOptions, Engine
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.reader import declare_lowered, declare_written, has_processes
 from checker.lang.errors import InternalError, QuorateError, SpecError
-from checker.lang.former_names import declared_names
 from checker.lang.goals import list_applicable_goals
 from checker.lang.model import Model, constants_of
 from checker.lang.node_handlers import parts_of
@@ -245,10 +244,9 @@ def simulate(
 ) -> Result | None:
     """Return a counterexample that the simulator finds, with any constants. Raises SpecError."""
     goals, watchdog = list_applicable_goals(model), Watchdog(budget.left_s, stopped)
-    names = properties and declared_names(type(model), properties)
-    invariants = names or [prop.name for prop in declare_written(model).properties]
+    invariants = properties or [prop.name for prop in declare_written(model).properties]
     options = CheckOptions(properties=invariants, budget=Budget(timeout_s=budget.left_s), stopped=watchdog)
-    goals = {name: goal for name, goal in goals.items() if not names or name in names}
+    goals = {name: goal for name, goal in goals.items() if not properties or name in properties}
     simulation = Simulation(
         model, invariants, goals, options, constants_of(model), shortens=not parts_of(type(model))
     )
@@ -306,7 +304,7 @@ def _check(
     max_states = None if distinct is None else budget.times * distinct + SPARE_STATES
     watchdog = Watchdog(budget.left_s, stopped)
     options = CheckOptions(
-        properties=properties and declared_names(type(model), properties),
+        properties=properties,
         budget=Budget(max_states, timeout_s=budget.left_s),
         engine=budget.engine,
         stopped=watchdog,

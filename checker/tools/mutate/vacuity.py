@@ -13,14 +13,11 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from attrs import evolve
-
 from checker.api import check_model
 from checker.frontend.marks import marked_methods, roles_in
 from checker.frontend.methods import Method, calls_in, find_method
 from checker.lang import source
 from checker.lang.errors import SpecError
-from checker.lang.former_names import declared_name, declared_names
 from checker.library.discovery import find
 from checker.result.mutation import Mutation
 from checker.tools.diff.rewriting import Draft, derived
@@ -46,7 +43,6 @@ def check_vacuity(
     """Find the vacuous parts of a spec's properties: those that no checked instance needs."""
     start = time.monotonic()
     cls = find(request.spec)
-    request = evolve(request, properties=declared_names(cls, request.properties))
     accepted = accepted_for(request, cls, "properties")
     original = check_original(cls, request, stopped)
     parts = [
@@ -61,7 +57,7 @@ def check_vacuity(
         newly_needed, stop_reason = _needed(cls, rest, larger, request, stopped)
         needed |= newly_needed
     outcomes = [
-        tried(part, "noticed", (declared_name(cls, part.method.name),), needed[part])
+        tried(part, "noticed", (part.method.name,), needed[part])
         if part in needed
         else tried(part, "same states" if stop_reason is None else "undecided", note=stop_reason or "")
         for part in parts

@@ -10,10 +10,12 @@ Invariant: a trace is either read completely or rejected, with a guess at the fi
 
 import json
 import re
+import tomllib
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.files.decimals import parse_decimal
 from checker.files.kinds import describe_json
@@ -204,3 +206,12 @@ def _no_trace_error(why: str) -> CallError:
         why="A trace is what `quorate check --save-trace FILE.json` or `--format json` writes, or one in ITF.",
         instead=f"Pass a file in one of these formats; see {MANUAL}/results.md.",
     )
+
+
+def rename_property(recorded: RecordedTrace, cls: type[Any]) -> RecordedTrace:
+    """Give the trace's property its current name, if the library has renamed it since the trace was saved."""
+    if recorded.property is None or hasattr(cls, recorded.property):
+        return recorded
+    table = tomllib.loads(Path(__file__).with_name("former_names.toml").read_text("utf-8"))
+    names = [name for name in table.get(recorded.property, ()) if hasattr(cls, name)]
+    return evolve(recorded, property=names[0]) if names else recorded

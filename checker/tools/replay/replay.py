@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from itertools import pairwise
 from typing import Any
 
-from attrs import evolve, field, frozen
+from attrs import field, frozen
 
 from checker.engine.declare import declare_tabulated, lift_caps
 from checker.engine.reference.system import ReferenceSystem
@@ -25,7 +25,6 @@ from checker.engine.why.named_steps import (
 from checker.frontend.declared import Declaration
 from checker.frontend.display.changes import Change, changes
 from checker.lang.errors import CallError
-from checker.lang.former_names import declared_name
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.plain import is_guessed
 from checker.result.codec import decode_recorded, require_in_bounds
@@ -37,6 +36,7 @@ from checker.tools.replay.recorded import RUN_SCHEMA as RUN_SCHEMA
 from checker.tools.replay.recorded import TRACE_SCHEMA as TRACE_SCHEMA
 from checker.tools.replay.recorded import RecordedTrace as RecordedTrace
 from checker.tools.replay.recorded import read_trace as read_trace
+from checker.tools.replay.recorded import rename_property
 from checker.tools.replay.tabulated import (
     MAX_ADDED_STEPS,
     RUNS_ON,
@@ -99,8 +99,7 @@ class Replay:
 @restart_if_outgrown
 def replay(declaration: Declaration, recorded: RecordedTrace) -> Replay:
     """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
-    if recorded.property is not None:
-        recorded = evolve(recorded, property=declared_name(type(declaration.model), recorded.property))
+    recorded = rename_property(recorded, type(declaration.model))
     if needs_tables(declaration, list_steps(recorded)):
         declaration = declare_tabulated(declaration.model)
     declaration = lift_caps(declaration)

@@ -225,7 +225,6 @@ State = World[Node, Connected, Message, Timer, Never, History]
 class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, Command, Never, History]):
     """A leader with a majority and a server that rejoins, with all properties of `raft`."""
 
-    # in the order of released versions
     crashes: Annotated[int, Between(0, 9)] = 0
     restarts: bool = True
     nodes: Size[Node] = 3

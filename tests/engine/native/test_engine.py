@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from checker.api import check_model as check
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.engine.native.outcome import ResultReader
 from checker.lang.errors import CallError, SpecError
 from checker.report.text import render

@@ -1,6 +1,7 @@
 """`table[not flag]` must not reuse the index computed for `table[flag]`."""
 
-import checker
+import quorate
+
 from checker.lang import Map, Model, action, always, frozen, initial
 
 
@@ -34,7 +35,7 @@ class Opposites(Model[Pair]):
 
 def test_a_map_can_be_indexed_by_a_negated_parameter() -> None:
     python, native = (
-        checker.check(Opposites(), engine=engine, deadlock=False) for engine in ("python", "native")
+        quorate.check(Opposites(), engine=engine, deadlock=False) for engine in ("python", "native")
     )
     assert python.states == native.states
     assert [(a.name, a.taken) for a in python.actions] == [(a.name, a.taken) for a in native.actions]

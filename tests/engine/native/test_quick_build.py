@@ -6,8 +6,8 @@ from pathlib import Path
 import psutil
 import pytest
 from attrs import evolve
+from quorate import simulate
 
-from checker import simulate
 from checker.engine.native import cache, quick_build
 from checker.engine.native.compiler import require_compiler
 from checker.lang.errors import CallError

@@ -87,7 +87,7 @@ def test_every_shared_structure_has_static_asserts() -> None:
 CHECKED = "-DQUORATE_CHECKED"
 
 SEARCHES = """
-from checker import check, simulate
+from quorate import check, simulate
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 model = TwoPhaseCommit(rms=3)
 for options in ({}, {"symmetry": False, "workers": 2}, {"search": "dfs"}, {"compact_bits": 40}):

@@ -148,7 +148,7 @@ def test_strict_fails_only_if_the_network_stays_bounded(command):
 
 @pytest.mark.parametrize("options", [[], ["--any-crashes"], ["--keep-going"]], ids=range(3))
 def test_saved_trace_replays(command, tmp_path, options):
-    assert command([FAILS, REACHED], "--trace", tmp_path / "trace.json", *options).exit_code == 1
+    assert command([FAILS, REACHED], "--save-trace", tmp_path / "trace.json", *options).exit_code == 1
     result = invoke("replay", f"{tmp_path}/spec.py:Spec", tmp_path / "trace.json")
     assert (result.exit_code, "`below_two` is false" in result.stdout) == (0, True), result.output
 

@@ -5,8 +5,8 @@ import linecache
 from typing import Annotated, Any
 
 import pytest
+from quorate import simulate
 
-from checker import simulate
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.lang import (

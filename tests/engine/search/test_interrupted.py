@@ -18,7 +18,7 @@ from typing import Annotated, Any, ClassVar
 import pytest
 
 from checker.api import check_model as check
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.engine.native.behaviour import TraceBuilder as Rebuilder
 from checker.engine.reference import endless, watchdog
 from checker.engine.reference.watchdog import Watchdog

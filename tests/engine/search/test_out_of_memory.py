@@ -3,8 +3,8 @@
 from typing import Annotated
 
 import pytest
+from quorate import simulate
 
-from checker import simulate
 from checker.engine.search.system import NO_MEMORY
 from checker.lang import Between, Model, action, always, frozen, initial
 from checker.lang.errors import SpecError

@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from checker.api import check_model as check
-from checker.api import checks_of
+from checker.checking.task import checks_of
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.budget import Budget, Meter
@@ -144,7 +144,7 @@ def test_a_seed_changes_no_count(graph: Graph, seed: int) -> None:
 
 
 HASH_SEED_PROBE = """
-from checker import check
+from quorate import check
 from specs.transactions.two_phase_commit import *
 for model in (TwoPhaseCommit(rms=3), TwoPhaseCommitUnilateralAbort(rms=3), TwoPhaseCommitDecidesEarly(rms=3)):
     for order in ("bfs", "dfs"):

@@ -4,7 +4,7 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.lang import Between, Model, action, evolve, frozen, initial
 from checker.lang.errors import SpecError
 from checker.result.result import Evidence, Result

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from checker.api import checks_of
+from checker.checking.task import checks_of
 from checker.engine.declare import declare
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.budget import Budget, Meter

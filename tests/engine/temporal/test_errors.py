@@ -4,8 +4,8 @@ from collections.abc import Callable
 from typing import Annotated, Any
 
 import pytest
+import quorate
 
-import checker
 from checker.lang import (
     Between,
     Formula,
@@ -80,7 +80,7 @@ def with_property(function: Any, **kwargs: Any) -> Model[Any]:
 def expect_error(model: Model[Any]) -> SpecError:
     """The SpecError that checking a model raises."""
     with pytest.raises(SpecError) as caught:
-        checker.check(model, engine="python", deadlock=False)
+        quorate.check(model, engine="python", deadlock=False)
     return caught.value
 
 
@@ -224,7 +224,7 @@ def test_per_over_a_state_dependent_domain_ranges_over_its_type() -> None:
     def verdict(**kwargs: Any) -> list[bool]:
         marked = action(**kwargs)(steps)
         model = with_property(lambda m: weakly_fair(m.steps, to=2), held=held, steps=marked)
-        result = checker.check(model, engine="python", deadlock=False)
+        result = quorate.check(model, engine="python", deadlock=False)
         return [prop.verdict.evidence.holds for prop in result.properties]
 
     assert verdict(fair="weak", per="to") == [True]
@@ -239,7 +239,7 @@ def test_a_formula_in_a_class_body_is_refused() -> None:
 
 def test_an_action_that_the_constants_exclude_is_never_taken() -> None:
     """Mentioning it in a formula is not an error."""
-    result = checker.check(with_property(lambda m: always(~taken(m.unused))), engine="python", deadlock=False)
+    result = quorate.check(with_property(lambda m: always(~taken(m.unused))), engine="python", deadlock=False)
     assert [prop.verdict.evidence.holds for prop in result.properties] == [True]
 
 
@@ -251,6 +251,6 @@ def test_functools_partial_works_only_in_the_reference_engine() -> None:
         return s.n == n
 
     model = with_property(lambda self: eventually(partial(has, self, 2)))
-    assert not checker.check(model, engine="python").holds
+    assert not quorate.check(model, engine="python").holds
     with pytest.raises(SpecError, match=r"made with `partial`[\s\S]*Write a lambda"):
-        checker.check(model, engine="native")
+        quorate.check(model, engine="native")

@@ -5,8 +5,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import quorate
 
-import checker
 from checker.engine.temporal.titles import formula_title, steps_title
 from checker.lang import (
     Formula,
@@ -109,7 +109,7 @@ def test_both_engines_report_the_same_location(description: str) -> None:
     locations = []
     for engine in ENGINES:
         with pytest.raises(SpecError) as caught:
-            checker.check(with_property(NO_BOOL[description]), engine=engine, deadlock=False)  # type: ignore[arg-type]
+            quorate.check(with_property(NO_BOOL[description]), engine=engine, deadlock=False)  # type: ignore[arg-type]
         locations.append(caught.value.problem.at)
     assert len(locations) == 2
     assert locations[0] == locations[1]

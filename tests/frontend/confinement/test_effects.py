@@ -375,7 +375,7 @@ def test_every_command_is_confined(run, location, command):
     assert result.exit_code in ((0, 1, 2, 3) if may_skip_it else (1, 2, 3)), result.output
 
 
-@pytest.mark.parametrize("engine", ["python", "tables"])
+@pytest.mark.parametrize("engine", ["python", "asyncio"])
 def test_unwinding_a_process_has_no_effect(run, engine):
     result = run("process cleanup", DB, "DB.execute(DELETE)", f"check {{}} --engine {engine}")
     assert result.exit_code == (3 if "[fault-not-injected]" in result.output else 0)
@@ -435,7 +435,7 @@ HARMLESS = [
 @pytest.mark.parametrize("location", ["plain action", "process process"])
 @pytest.mark.parametrize(("setup", "body"), HARMLESS)
 def test_pure_code_passes(run, location, setup, body):
-    engine = "tables" if location.startswith("process") else "python"
+    engine = "asyncio" if location.startswith("process") else "python"
     result = run(location, setup, body, f"check {{}} --no-larger-bounds --engine {engine}")
     assert result.exit_code == 0, result.output
     assert "not in the state" not in result.output

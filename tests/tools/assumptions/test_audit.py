@@ -159,7 +159,7 @@ def test_a_check_without_an_assumption_shows_the_counterexample() -> None:
 def test_save_trace_cannot_be_combined_with_without(tmp_path: Path) -> None:
     """The trace would belong to a modified model, so it could not be replayed."""
     file = tmp_path / "trace.json"
-    code, text = run("check", "two-phase-commit-sites", "--without", "log", "--trace", str(file))
+    code, text = run("check", "two-phase-commit-sites", "--without", "log", "--save-trace", str(file))
     assert code == 2
     assert "--save-trace and --without cannot be combined" in text
     assert not file.exists()

@@ -12,7 +12,7 @@ from attrs import evolve
 
 from checker.lang.errors import CallError
 from checker.report.history import render, render_json
-from checker.tools.history import Operation, Outcome, Verdict, judge, read_history
+from checker.tools.history import Operation, Outcome, Verdict, check_history, read_history
 from checker.tools.history.groups import split_independent
 from checker.tools.history.operations import freed
 
@@ -36,17 +36,17 @@ STALE = [(0, "add", 1), (1, "read", []), (0, "read", [1]), (1, "read", [1])]
 
 
 def test_a_stale_read_is_eventually_consistent_and_the_final_reads_are_stated() -> None:
-    result = judge(sequence(*STALE), model="eventual")
+    result = check_history(sequence(*STALE), model="eventual")
     assert result.holds
     assert "each process's last read" in result.notes[0]
     assert "2 reads" in result.notes[0]
-    assert not judge(sequence(*STALE)).holds
+    assert not check_history(sequence(*STALE)).holds
 
 
 @pytest.mark.parametrize("model", ["linearizable", "eventual"])
 def test_lost_values_are_the_headline_even_after_a_stale_read(model: str) -> None:
     history = sequence(*STALE[:2], (0, "add", 2), (0, "add", 3), *STALE[2:])
-    result = judge(history, model=model)
+    result = check_history(history, model=model)
     assert render(result, "h").splitlines()[2] == "lost values: 2 and 3"
     assert result.violation
     assert result.violation.operations[0].value == 2
@@ -64,7 +64,7 @@ def test_lost_values_are_the_headline_even_after_a_stale_read(model: str) -> Non
     ],
 )
 def test_a_failure_to_converge_is_named(name: str, calls: list[tuple[Any, ...]]) -> None:
-    violation = judge(sequence(*calls), model="eventual").violation
+    violation = check_history(sequence(*calls), model="eventual").violation
     assert violation
     assert violation.anomaly
     assert violation.anomaly.name == name
@@ -72,7 +72,7 @@ def test_a_failure_to_converge_is_named(name: str, calls: list[tuple[Any, ...]])
 
 def test_a_key_without_a_final_read_is_inconclusive() -> None:
     history = sequence((0, "add", 1, "a"), (0, "read", [1], "a"), (0, "read", [], "b"), (0, "add", 1, "b"))
-    result = judge(history, model="eventual")
+    result = check_history(history, model="eventual")
     assert result.exit_code == 3
     assert 'no final read of "b"' in result.words
 
@@ -95,13 +95,16 @@ def test_only_marked_reads_are_final_if_there_are_any(tmp_path: Path) -> None:
         {:process 2 :type :invoke :f :read :final? true} {:process 2 :type :ok :f :read :value 1}"""
     )
     history = read_history(path)
-    assert judge(history, model="eventual").holds
-    assert judge([evolve(op, final=False) for op in history], model="eventual").verdict is Verdict.VIOLATED
+    assert check_history(history, model="eventual").holds
+    assert (
+        check_history([evolve(op, final=False) for op in history], model="eventual").verdict
+        is Verdict.VIOLATED
+    )
 
 
 def test_a_set_with_removals_is_refused() -> None:
     with pytest.raises(CallError, match="eventual consistency cannot be checked"):
-        judge(sequence((0, "add", 1), (0, "remove", 1), (0, "read", [])), model="eventual")
+        check_history(sequence((0, "add", 1), (0, "remove", 1), (0, "read", [])), model="eventual")
 
 
 def converges(name: str, updates: Sequence[Operation], reads: Sequence[Operation]) -> bool:
@@ -130,7 +133,7 @@ def test_eventual_consistency_agrees_with_brute_force(name: str) -> None:
             seen = [value for value in (1, 2, 3) if rng.random() < 0.8]
             answer = {"set": seen, "counter": sum(seen), "register": rng.choice([None, *seen, *seen])}[name]
             reads.append(Operation(process, "read", result=answer, called=10, returned=11))
-        result = judge([*updates, *reads], model="eventual", object=name)
+        result = check_history([*updates, *reads], model="eventual", object=name)
         assert result.holds == converges(name, updates, reads), seed
         verdicts.add(result.verdict)
     assert verdicts == {Verdict.HOLDS, Verdict.VIOLATED}
@@ -143,21 +146,21 @@ def test_keys_that_share_a_process_stay_in_one_group() -> None:
     history = sequence(*STORE_BUFFER, (2, "write", 1, "z"), (3, "read", None, "z"))
     assert [*map(len, split_independent(history, "register", by_process=True))] == [2, 4]
     assert [*map(len, split_independent(history, "register", by_process=False))] == [2, 2, 2]
-    assert judge(history, model="sequential").verdict is Verdict.VIOLATED
-    assert judge(history[1:], model="sequential").holds
+    assert check_history(history, model="sequential").verdict is Verdict.VIOLATED
+    assert check_history(history[1:], model="sequential").holds
 
 
 def test_a_pass_with_almost_no_answers_gets_warnings() -> None:
     history = sequence(
         (0, "write", 1), (0, "read", 1), *((process, "cas", [1, 2]) for process in range(1, 9))
     )
-    result = judge([*history[:2], *map(freed, history[2:])])
+    result = check_history([*history[:2], *map(freed, history[2:])])
     assert result.holds
     assert "warning: almost nothing was answered" in render(result, "h")
     assert "no `cas` succeeded in 8 calls" in json.loads(render_json(result, "h"))["warnings"][1]
-    assert not judge(history[:3]).warnings
+    assert not check_history(history[:3]).warnings
 
 
 def test_only_a_nil_read_gets_the_note_on_knossos() -> None:
-    assert "Knossos" in judge(sequence((0, "write", 2), (1, "read", None))).notes[0]
-    assert not judge(sequence((0, "write", 2), (1, "read", 3))).notes
+    assert "Knossos" in check_history(sequence((0, "write", 2), (1, "read", None))).notes[0]
+    assert not check_history(sequence((0, "write", 2), (1, "read", 3))).notes

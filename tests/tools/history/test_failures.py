@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.tools.history import Operation, Outcome, judge
+from checker.tools.history import Operation, Outcome, check_history
 from tests.tools.history import brute
 from tests.tools.history.random_histories import history
 from tests.tools.history.test_oracle import INITIAL, LOCAL
@@ -36,7 +36,7 @@ def pair(name: str) -> list[Operation]:
 @pytest.mark.parametrize("model", LOCAL)
 @pytest.mark.parametrize("name", SEEN)
 def test_a_failed_operation_whose_effect_was_observed_is_named(name: str, model: str) -> None:
-    violation = judge(pair(name), object=name, model=model).violation
+    violation = check_history(pair(name), object=name, model=model).violation
     assert violation is not None
     assert violation.failed == pair(name)[0]
     assert len(violation.why) == 1
@@ -45,7 +45,7 @@ def test_a_failed_operation_whose_effect_was_observed_is_named(name: str, model:
 
 
 def test_a_failed_cas_is_named_when_an_earlier_write_enabled_it() -> None:
-    violation = judge(
+    violation = check_history(
         [
             Operation(0, "write", 1, called=0, returned=1),
             Operation(2, "cas", [1, 2], called=2, returned=3, outcome=Outcome.FAIL),
@@ -72,7 +72,7 @@ def test_the_named_operation_would_explain_the_responses(name: str) -> None:
         ]
         if not any(operation.known for operation in operations):
             continue
-        violation = judge(operations, object=name, initial=INITIAL.get(name)).violation
+        violation = check_history(operations, object=name, initial=INITIAL.get(name)).violation
         if violation is None or violation.failed is None:
             continue
         checked += 1

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.tools.history import Operation, judge, read_history
+from checker.tools.history import Operation, check_history, read_history
 
 FILES = sorted((Path(__file__).parent / "files").iterdir())
 VERDICTS = ("linearizable", "sequential", "causal", "serialisable")
@@ -19,7 +19,7 @@ CASES = [
 def test_a_history_gets_the_verdict_in_its_name(file: Path, word: str) -> None:
     model = word.removeprefix("not-")
     assert model in VERDICTS
-    result = judge(read_history(file).operations, model=model)
+    result = check_history(read_history(file).operations, model=model)
     assert result.object == file.name.split(".")[1]
     assert result.holds is not word.startswith("not-")
     assert result.unknown is None
@@ -28,13 +28,13 @@ def test_a_history_gets_the_verdict_in_its_name(file: Path, word: str) -> None:
 def test_a_numeric_key_can_have_an_initial_value() -> None:
     """JSON can only write such a key as a string."""
     read = [Operation(0, "get", key=0, result=5, called=0, returned=1)]
-    assert judge(read, object="kv", initial={"0": 5}).holds
-    assert judge(read, object="kv", initial={0: 5}).holds
-    assert not judge(read, object="kv", initial={"0": 4}).holds
+    assert check_history(read, object="kv", initial={"0": 5}).holds
+    assert check_history(read, object="kv", initial={0: 5}).holds
+    assert not check_history(read, object="kv", initial={"0": 4}).holds
 
 
 def test_a_key_used_as_both_number_and_string_gets_a_note() -> None:
-    result = judge(
+    result = check_history(
         [
             Operation(0, "put", 5, key=1, called=0, returned=1),
             Operation(0, "get", key="1", called=2, returned=3),
@@ -60,7 +60,7 @@ def test_a_history_without_reads_is_inconclusive(name: str, model: str) -> None:
         Operation(0, f, value, called=index, returned=index + 0.5)
         for index, (f, value) in enumerate(SILENT[name])
     ]
-    result = judge(changes, object=name, model=model)
+    result = check_history(changes, object=name, model=model)
     assert result.unknown == "no read completed, so nothing was checked"
     assert result.says_nothing
     assert result.exit_code == 3
@@ -68,5 +68,5 @@ def test_a_history_without_reads_is_inconclusive(name: str, model: str) -> None:
 
 def test_known_initial_balances_reveal_an_overdraft_without_a_read() -> None:
     transfer = Operation(0, "transfer", {"from": "a", "to": "b", "amount": 5}, called=0, returned=1)
-    assert not judge([transfer], initial={"a": 4, "b": 0}).holds
-    assert judge([transfer], initial={"a": 5, "b": 0}).holds
+    assert not check_history([transfer], initial={"a": 4, "b": 0}).holds
+    assert check_history([transfer], initial={"a": 5, "b": 0}).holds

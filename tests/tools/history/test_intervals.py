@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from checker.lang.errors import CallError
-from checker.tools.history import Judgement, Verdict, judge, read_history
+from checker.tools.history import Judgement, Verdict, check_history, read_history
 
 PUT = {
     "ClientId": 0,
@@ -22,7 +22,7 @@ GET = {"ClientId": 1, "Input": {"Op": "get", "Key": "x"}, "Call": 30, "Output": 
 def check(tmp_path: Path, *records: dict[str, Any]) -> Judgement:
     path = tmp_path / "history.jsonl"
     path.write_text("\n".join(map(json.dumps, records)))
-    return judge(read_history(path))
+    return check_history(read_history(path))
 
 
 def test_times_decide_the_order_and_intervals_are_closed(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ from attrs import evolve
 
 from checker.lang.errors import CallError
 from checker.report.history import render, render_json
-from checker.tools.history import Budget, Operation, Outcome, Verdict, judge
+from checker.tools.history import Budget, Operation, Outcome, Verdict, check_history
 from checker.tools.history.operations import freed
 
 LEVELS = ("read-committed", "snapshot-isolation", "serialisable")
@@ -68,7 +68,7 @@ def test_the_worst_anomaly_is_named_under_every_model_that_forbids_it(
     name: str, allowed: int, text: str
 ) -> None:
     for model in (*LEVELS, "strict-serialisable", "linearizable"):
-        result = judge(parse_history(text), model=model)
+        result = check_history(parse_history(text), model=model)
         assert result.holds == (model in LEVELS[:allowed]), model
         if not result.holds:
             anomaly = json.loads(render_json(result, "h"))["violation"]["anomaly"]
@@ -78,8 +78,8 @@ def test_the_worst_anomaly_is_named_under_every_model_that_forbids_it(
 
 def test_a_stale_read_is_a_real_time_anomaly_that_every_isolation_level_allows() -> None:
     history = parse_history("aa1 | ra-")
-    assert all(judge(history, model=level).holds for level in LEVELS)
-    violation = judge(history, model="strict-serialisable").violation
+    assert all(check_history(history, model=level).holds for level in LEVELS)
+    violation = check_history(history, model="strict-serialisable").violation
     assert violation
     assert violation.anomaly
     assert (violation.anomaly.name, violation.anomaly.allowed_by) == ("G-single-realtime", LEVELS)
@@ -87,37 +87,37 @@ def test_a_stale_read_is_a_real_time_anomaly_that_every_isolation_level_allows()
 
 def test_repeated_appends_that_no_snapshot_explains_leave_read_committed_unknown() -> None:
     history = parse_history("aa1 ab1 | aa1 | ra11 rb-")
-    assert judge(history, model="read-committed").verdict is Verdict.UNKNOWN
-    assert judge(history, model="snapshot-isolation").verdict is Verdict.VIOLATED
+    assert check_history(history, model="read-committed").verdict is Verdict.UNKNOWN
+    assert check_history(history, model="snapshot-isolation").verdict is Verdict.VIOLATED
 
 
 @pytest.mark.parametrize("level", LEVELS[:2])
 def test_initial_values_are_versions(level: str) -> None:
     history = parse_history("rx5 ra7 wx6 aa8 | rx6 ra78")
-    assert judge(history, model=level, initial={"x": 5, "a": [7]}).holds
-    assert judge(history, model=level).verdict is Verdict.VIOLATED
+    assert check_history(history, model=level, initial={"x": 5, "a": [7]}).holds
+    assert check_history(history, model=level).verdict is Verdict.VIOLATED
 
 
 def test_an_interrupted_check_is_unknown() -> None:
     history = parse_history(" | ".join(f"rx{number or '-'} wx{number + 1}" for number in range(1100)))
-    result = judge(history, model="snapshot-isolation", budget=Budget(stopped=lambda: True))
+    result = check_history(history, model="snapshot-isolation", budget=Budget(stopped=lambda: True))
     assert result.verdict is Verdict.UNKNOWN
 
 
 def test_the_first_impossible_response_is_reported_along_with_a_worse_anomaly() -> None:
-    result = judge(parse_history("wx1 | rx- | !wy1 | ry1"))
+    result = check_history(parse_history("wx1 | rx- | !wy1 | ry1"))
     violation = json.loads(render_json(result, "h"))["violation"]
     assert (violation["anomaly"]["name"], violation["culprit"]["process"]) == ("G1a", 1)
     assert "is impossible" not in render(result, "h")
 
 
 def test_a_history_without_reads_is_unknown_even_if_the_model_does_not_apply() -> None:
-    assert judge(parse_history("wx1"), model="causal").verdict is Verdict.UNKNOWN
+    assert check_history(parse_history("wx1"), model="causal").verdict is Verdict.UNKNOWN
 
 
 def test_isolation_levels_need_transactions() -> None:
     with pytest.raises(CallError, match="snapshot isolation cannot be checked for this register"):
-        judge([Operation(0, "read", returned=1)], object="register", model="snapshot-isolation")
+        check_history([Operation(0, "read", returned=1)], object="register", model="snapshot-isolation")
 
 
 # -- the oracle executes the transactions in every commit order, and knows nothing of dependency graphs --
@@ -206,7 +206,7 @@ def compare_with_oracle(seeds: range, *, unique: bool) -> Counter[tuple[bool, ..
         expected = tuple(is_valid(history, level) for level in LEVELS)
         tally[expected] += 1
         for level, valid in zip(LEVELS, expected, strict=True):
-            result = judge(history, model=level)
+            result = check_history(history, model=level)
             if result.verdict is Verdict.UNKNOWN:
                 assert result.says_nothing or (not unique and level == "read-committed"), (seed, level)
                 continue

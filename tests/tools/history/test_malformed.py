@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from checker.lang.errors import CallError
-from checker.tools.history import judge, read_history
+from checker.tools.history import check_history, read_history
 
 CALL = '{"process": 0, "type": "invoke", "f": "write", "value": 1}\n'
 OK = '{"process": 0, "type": "ok", "f": "write", "value": 1}\n'
@@ -71,7 +71,7 @@ def test_json_that_contains_jepsen_log_text_is_read_as_json(tmp_path: Path) -> N
 def test_an_empty_string_makes_the_object_ambiguous(tmp_path: Path) -> None:
     history = read_history(read(tmp_path, 'put "a" "a"', 'get null ""'))
     with pytest.raises(CallError, match="several objects"):
-        judge(history.operations)
+        check_history(history.operations)
 
 
 MEANINGLESS = {
@@ -96,11 +96,11 @@ def test_meaningless_operations_are_refused(events: tuple[str, ...], tmp_path: P
     code, expected = MEANINGLESS[events]
     history = read_history(read(tmp_path, *events))
     with pytest.raises(CallError) as caught:
-        judge(history.operations, object=expected)
+        check_history(history.operations, object=expected)
     assert caught.value.problem.code == code
 
 
 def test_true_is_not_one(tmp_path: Path) -> None:
     """They are equal in Python, but not in JSON."""
     history = read_history(read(tmp_path, "write 1 1", "read null true"))
-    assert not judge(history.operations).holds
+    assert not check_history(history.operations).holds

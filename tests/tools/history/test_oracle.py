@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from checker.tools.history import Verdict, judge
+from checker.tools.history import Verdict, check_history
 from tests.tools.history import brute
 from tests.tools.history.random_histories import history, steps
 
@@ -21,7 +21,7 @@ def compare(name: str, model: str, seeds: range, many: int, keys: int, versions:
     outcomes = set()
     for seed in seeds:
         operations = history(name, Random(seed), many, keys, versions)
-        result = judge(operations, model=model, object=name, initial=INITIAL.get(name))
+        result = check_history(operations, model=model, object=name, initial=INITIAL.get(name))
         if result.says_nothing:
             assert brute.holds(name, model, operations), (seed, operations)
             continue
@@ -50,7 +50,7 @@ def test_causal_consistency_agrees_with_brute_force() -> None:
     outcomes = set()
     for seed in range(600):
         operations = history("register", Random(seed), 4, keys=1 + seed % 2)
-        result = judge(operations, model="causal", object="register")
+        result = check_history(operations, model="causal", object="register")
         if not result.says_nothing:
             assert result.holds == brute.causal(operations), (seed, operations)
             outcomes.add(result.holds)
@@ -80,7 +80,7 @@ def test_appends_of_longer_strings_agree_with_brute_force(model: str) -> None:
             return f, None if f == "get" else parts.pop()
 
         operations = history("text", random, 6, calls=call)
-        result = judge(operations, model=model, object="text")
+        result = check_history(operations, model=model, object="text")
         if not result.says_nothing:
             assert result.holds == brute.holds("text", model, operations), (seed, operations)
             outcomes.add(result.holds)
@@ -99,7 +99,7 @@ def test_transactions_that_write_each_value_once(model: str, keys: str) -> None:
             return "txn", steps(random, lambda: next(values), keys)
 
         operations = history("transactions", random, 6, calls=call)
-        result = judge(operations, model=model, object="transactions")
+        result = check_history(operations, model=model, object="transactions")
         if not result.says_nothing:
             assert result.holds == brute.holds("transactions", model, operations), (seed, operations)
             outcomes.add(result.holds)

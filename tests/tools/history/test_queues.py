@@ -6,7 +6,7 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from checker.tools.history import Operation, Outcome, judge
+from checker.tools.history import Operation, Outcome, check_history
 from checker.tools.history.objects import Contradiction
 from checker.tools.history.pruning.overtaking import find_overtaking
 from tests.tools.history import brute
@@ -56,12 +56,12 @@ def test_a_lost_value_in_a_long_history_is_found() -> None:
         for operation in into
     ]
     empty = Operation(0, "dequeue", None, None, called=2000, returned=2001)
-    assert judge([*into, *out, empty]).holds
+    assert check_history([*into, *out, empty]).holds
     lost = [
         evolve(operation, outcome=Outcome.FAIL, result=None) if operation.result == 300 else operation
         for operation in out
     ]
-    violation = judge([*into, *lost, empty]).violation
+    violation = check_history([*into, *lost, empty]).violation
     assert violation is not None
     assert [operation.f for operation in violation.operations] == ["enqueue", "dequeue"]
     assert violation.operations[0].value == 300

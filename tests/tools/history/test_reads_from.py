@@ -5,7 +5,7 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from checker.tools.history import Operation, judge, patterns
+from checker.tools.history import Operation, check_history, patterns
 from tests.tools.history import brute
 from tests.tools.history.random_histories import history
 
@@ -32,14 +32,14 @@ def replicate(seed, count, deletes=0.2, keys=10, clients=6, merges=0.3, values=1
 @pytest.mark.parametrize("options", [{}, {"keys": 2}, {"values": 5}, {"lost": 0.05}], ids=str)
 def test_a_consistent_history_needs_no_exhaustive_search(options, monkeypatch):
     monkeypatch.delattr(patterns, "_try_assignments")
-    assert judge(replicate(1, 1000, **options), model="causal", object="kv").holds
+    assert check_history(replicate(1, 1000, **options), model="causal", object="kv").holds
 
 
 def test_a_wrong_guess_is_no_pass(monkeypatch):
     calls = [("delete", None), ("put", 1), ("get", None)]
     operations = [Operation(0, f, value, None, "k", t, t + 0.5) for t, (f, value) in enumerate(calls)]
     monkeypatch.setattr(patterns.ReadsFromSearch, "guess", lambda self: {2: 0})
-    assert judge(operations, model="causal", object="kv").violation is not None
+    assert check_history(operations, model="causal", object="kv").violation is not None
 
 
 def test_deletions_are_checked_as_by_trying_every_causal_order():
@@ -49,7 +49,7 @@ def test_deletions_are_checked_as_by_trying_every_causal_order():
     verdicts = set()
     for seed in range(200):
         operations = history("kv", Random(seed), 4, calls=calls)
-        result = judge(operations, model="causal", object="kv")
+        result = check_history(operations, model="causal", object="kv")
         if not result.says_nothing:
             plain = [evolve(op, f="read" if op.f == "get" else "write") for op in operations]
             assert result.holds == brute.causal(plain), seed

@@ -8,7 +8,7 @@ import pytest
 from attrs import evolve
 
 from checker.engine.search.budget import Meter
-from checker.tools.history import Operation, Outcome, judge, read_history
+from checker.tools.history import Operation, Outcome, check_history, read_history
 from checker.tools.history.budget import Budget
 from checker.tools.history.objects import UNDECIDED, Contradiction
 from checker.tools.history.objects.sets import Set
@@ -44,7 +44,7 @@ def test_a_grow_only_set_agrees_with_brute_force(model: str, once: bool) -> None
     for seed in range(250):
         operations = grow_only_history(seed, once=once)
         if any(operation.known and operation.f == "read" for operation in operations):
-            result = judge(operations, model=model, object="set")
+            result = check_history(operations, model=model, object="set")
             assert result.holds == brute.holds("set", model, operations), (seed, operations)
             outcomes.add(result.holds)
     assert outcomes == {True, False}
@@ -97,13 +97,13 @@ def long_set(adds: int, every: int) -> list[Operation]:
 def test_long_histories_need_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Meter, "tick", lambda _: pytest.fail("a search has begun"))
     right = long_set(4000, 10)
-    assert judge(right).holds
+    assert check_history(right).holds
     stale = next(operation for operation in right if operation.f == "read" and len(operation.result) == 2000)
     wrong = [
         evolve(operation, result=operation.result[5:]) if operation is stale else operation
         for operation in right
     ]
-    result = judge(wrong)
+    result = check_history(wrong)
     assert result.object == "set"
     assert result.violation is not None
     assert result.violation.culprit is not None
@@ -161,13 +161,13 @@ WRONG = {
 @pytest.mark.parametrize("reason", WRONG)
 def test_the_explanation_says_what_happened_to_a_value(reason: str, tmp_path: Path) -> None:
     (tmp_path / "h.edn").write_text(events(*WRONG[reason]))
-    violation = judge(read_history(tmp_path / "h.edn").operations).violation
+    violation = check_history(read_history(tmp_path / "h.edn").operations).violation
     assert violation is not None
     assert violation.why == (reason,)
 
 
 def test_values_added_after_the_last_read_are_named() -> None:
-    result = judge(
+    result = check_history(
         [
             Operation(0, "add", "a", called=0, returned=1),
             Operation(0, "read", result=["a"], called=2, returned=3),
@@ -180,6 +180,6 @@ def test_values_added_after_the_last_read_are_named() -> None:
 
 def test_the_order_and_the_number_of_members_do_not_matter() -> None:
     adds = [Operation(0, "add", value, called=value, returned=value) for value in (1, 2)]
-    result = judge([*adds, Operation(0, "read", result=[2, 1, 2], called=3, returned=4)])
+    result = check_history([*adds, Operation(0, "read", result=[2, 1, 2], called=3, returned=4)])
     assert result.holds
     assert result.notes == ("1 read answered with a value more than once, which counts once: 2",)

@@ -7,7 +7,7 @@ import pytest
 from attrs import evolve
 
 from checker.lang.errors import CallError
-from checker.tools.history import Judgement, Operation, Outcome, judge, read_history
+from checker.tools.history import Judgement, Operation, Outcome, check_history, read_history
 from tests.tools.history import brute
 
 
@@ -16,7 +16,7 @@ def check_events(folder: Path, *lines: str, **kwargs: str) -> Judgement:
     parts = [line.split(" ", 3) for line in lines]
     text = "".join(f"{{:process {p}, :type :{t}, :f :{f}, :value {v}}}\n" for p, t, f, v in parts)
     (folder / "h.edn").write_text(text)
-    return judge(read_history(folder / "h.edn").operations, **kwargs)  # type: ignore[arg-type]
+    return check_history(read_history(folder / "h.edn").operations, **kwargs)  # type: ignore[arg-type]
 
 
 WRITES = (
@@ -68,7 +68,7 @@ def test_pairs_of_version_and_value_are_checked_as_a_versioned_store(
 
 @pytest.mark.parametrize(("answer", "right"), [([1, 3], True), ([2, 3], False), ([None, None], False)])
 def test_versions_need_no_keys(answer: list[int | None], right: bool) -> None:
-    result = judge(
+    result = check_history(
         [
             Operation(0, "write", [None, 3], [1, 3], called=0, returned=1),
             Operation(0, "read", [None, None], answer, called=2, returned=3),
@@ -167,7 +167,7 @@ def test_a_queue_with_drains_agrees_with_brute_force(model: str) -> None:
         operations = drain_history(seed)
         expanded = expand_drains(operations)
         if len(expanded) <= 7 and any(operation.f == "drain" and operation.known for operation in operations):
-            result = judge(operations, model=model)
+            result = check_history(operations, model=model)
             assert result.holds == brute.holds("queue", model, expanded), (seed, operations)
             outcomes.add(result.holds)
     assert outcomes == {True, False}
@@ -177,7 +177,7 @@ def test_a_queue_with_drains_agrees_with_brute_force(model: str) -> None:
 def test_the_values_of_one_drain_keep_their_order_under_each_model(answer: list[int], right: bool) -> None:
     drain = Operation(0, "drain", result=answer, called=0, returned=1)
     for model in ("linearizable", "sequential", "serialisable"):
-        assert judge([drain], model=model, initial=[1, 2]).holds is right
+        assert check_history([drain], model=model, initial=[1, 2]).holds is right
 
 
 def test_a_value_that_a_drain_misses_is_lost(tmp_path: Path) -> None:

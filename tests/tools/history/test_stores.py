@@ -10,7 +10,7 @@ from attrs import evolve
 
 from checker.engine.search.budget import Meter
 from checker.lang.errors import CallError
-from checker.tools.history import Operation, Outcome, Verdict, judge
+from checker.tools.history import Operation, Outcome, Verdict, check_history
 from checker.tools.history.wording import format_operation
 from tests.tools.history.brute import before, iter_completions
 
@@ -144,7 +144,7 @@ def test_stores_agree_with_brute_force() -> None:
     outcomes = {True: 0, False: 0}
     for seed in range(500):
         operations = history(Random(seed), 5)
-        result = judge(operations, object="store")
+        result = check_history(operations, object="store")
         if result.says_nothing:
             continue
         assert result.verdict is not Verdict.UNKNOWN
@@ -166,7 +166,7 @@ def test_a_write_whose_condition_was_false_is_a_violation() -> None:
         completed_operation(0, 0, "put", "x", key="a", version=1),
         completed_operation(0, 1, "txn", {"if": [{"key": "a", "value": "y"}], "put": {"b": "z"}}, version=2),
     ]
-    result = judge(history)
+    result = check_history(history)
     assert (result.object, result.holds) == ("store", False)
     assert result.violation is not None
     labels = [format_operation(operation) for operation in result.violation.operations]
@@ -181,7 +181,9 @@ def test_one_read_may_need_several_pending_writes() -> None:
         for order in permutations(lost):
             calls = [evolve(operation, called=index) for index, operation in enumerate(order)]
             assert (
-                judge([*calls, completed_operation(9, 9, "txn", {"get": [*keys]}, {"get": entries})]).holds
+                check_history(
+                    [*calls, completed_operation(9, 9, "txn", {"get": [*keys]}, {"get": entries})]
+                ).holds
                 is right
             )
 
@@ -195,7 +197,7 @@ def test_a_transaction_is_atomic() -> None:
             completed_operation(1, 1, "get", result=1, key="a"),
             completed_operation(1, 2, "get", result=second, key="b"),
         ]
-        assert judge(history).holds is right
+        assert check_history(history).holds is right
 
 
 @pytest.mark.parametrize(
@@ -215,7 +217,7 @@ def test_a_transaction_is_atomic() -> None:
 )
 def test_a_malformed_transaction_is_refused(value: Any) -> None:
     with pytest.raises(CallError, match="txn"):
-        judge([completed_operation(0, 0, "txn", value)], object="store")
+        check_history([completed_operation(0, 0, "txn", value)], object="store")
 
 
 @pytest.mark.parametrize(
@@ -224,7 +226,7 @@ def test_a_malformed_transaction_is_refused(value: Any) -> None:
 def test_a_response_that_does_not_match_its_transaction_is_refused(result: Any) -> None:
     """The response names a condition that does not exist, or a key that was not read."""
     with pytest.raises(CallError, match="answers"):
-        judge(
+        check_history(
             [completed_operation(0, 0, "txn", {"if": [{"key": "a", "value": 1}], "get": ["a"]}, result)],
             object="store",
         )
@@ -242,7 +244,7 @@ def test_swaps_that_never_took_effect_do_not_slow_later_steps_down(monkeypatch: 
                 completed_operation(0, 3 * at + 1, "get", result=None if at % 2 else at, key="a")
             )
         monkeypatch.setattr(Meter, "tick", lambda self: ticks.append(1))
-        assert judge(operations, object="store").holds
+        assert check_history(operations, object="store").holds
         return len(ticks)
 
     assert steps(100) == 2 * steps(50)

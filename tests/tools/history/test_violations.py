@@ -6,7 +6,7 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from checker.tools.history import Operation, Outcome, judge
+from checker.tools.history import Operation, Outcome, check_history
 from checker.tools.history.operations import freed
 from tests.tools.history import brute
 from tests.tools.history.random_histories import history
@@ -38,7 +38,7 @@ def test_the_operations_shown_are_impossible_and_none_can_be_left_out(name: str,
         operations = history(name, Random(seed), 5)
         if not any(op.known for op in operations):
             continue
-        violation = judge(operations, model=model, object=name, initial=INITIAL.get(name)).violation
+        violation = check_history(operations, model=model, object=name, initial=INITIAL.get(name)).violation
         if violation is None:
             continue
         violations += 1
@@ -55,7 +55,7 @@ def test_causal_violations_are_correct_and_minimal_too() -> None:
     violations = 0
     for seed in range(300):
         operations = history("register", Random(seed), 4, keys=2)
-        violation = judge(operations, model="causal", object="register").violation
+        violation = check_history(operations, model="causal", object="register").violation
         if violation is not None:
             violations += 1
             core = list(violation.operations)
@@ -73,7 +73,7 @@ def test_the_longest_prefix_ends_at_the_first_impossible_answer(name: str) -> No
         operations = history(name, Random(seed), 6)
         if not any(op.known for op in operations):
             continue
-        violation = judge(operations, object=name).violation
+        violation = check_history(operations, object=name).violation
         if violation is None or violation.prefix is None:
             continue
         violations += 1
@@ -91,7 +91,7 @@ def test_the_longest_prefix_ends_at_the_first_impossible_answer(name: str) -> No
 @pytest.mark.parametrize("by", [None, 3])
 def test_a_decreasing_fencing_token_is_named(by: int | None) -> None:
     """This also works if the lock is released by its token."""
-    violation = judge(
+    violation = check_history(
         [
             Operation(0, "acquire", None, 3, called=0, returned=1),
             Operation(0, "release", by, called=2, returned=3),

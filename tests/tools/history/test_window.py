@@ -5,7 +5,7 @@ from random import Random
 import pytest
 from attrs import evolve
 
-from checker.tools.history import Budget, Operation, judge
+from checker.tools.history import Budget, Operation, check_history
 from checker.tools.history.objects import SequentialObject
 from checker.tools.history.objects.bank import Bank
 from checker.tools.history.objects.locks import Lock
@@ -50,7 +50,7 @@ def test_repeated_values_still_give_a_short_counterexample() -> None:
         ]
     ]
     operations[151] = evolve(operations[151], result=(operations[151].result + 1) % 3)
-    violation = judge(operations, object="register").violation
+    violation = check_history(operations, object="register").violation
     assert violation is not None
     assert violation.anything_before
     assert violation.minimal

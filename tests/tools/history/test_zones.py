@@ -7,7 +7,7 @@ import pytest
 from attrs import evolve
 
 from checker.engine.search.budget import Meter
-from checker.tools.history import Budget, Operation, Outcome, Verdict, judge
+from checker.tools.history import Budget, Operation, Outcome, Verdict, check_history
 from checker.tools.history.linearizability import NOT_FOUND
 from checker.tools.history.objects import UNDECIDED, Contradiction
 from checker.tools.history.objects.registers import Cell, Register
@@ -89,11 +89,11 @@ def test_a_contradiction_does_not_depend_on_the_other_operations() -> None:
 def test_sorting_and_searching_blame_the_same_response(monkeypatch: pytest.MonkeyPatch) -> None:
     cases = [unique_writes_history(seed) for seed in range(200)]
     sorted_out = [
-        judge(case, object="register") for case in cases if any(operation.known for operation in case)
+        check_history(case, object="register") for case in cases if any(operation.known for operation in case)
     ]
     monkeypatch.setattr(Cell, "linearize", lambda *_: UNDECIDED)
     search_results = [
-        judge(case, object="register") for case in cases if any(operation.known for operation in case)
+        check_history(case, object="register") for case in cases if any(operation.known for operation in case)
     ]
     for first, other in zip(sorted_out, search_results, strict=True):
         assert first.verdict is other.verdict
@@ -121,8 +121,8 @@ def long_register(many: int, wrong_at: int) -> list[Operation]:
 def test_long_histories_need_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Meter, "tick", lambda _: pytest.fail("a search has begun"))
     right = [operation for operation in long_register(6000, 3000) if operation.called != 4 * 3001]
-    assert judge(right).holds
-    wrong = judge(long_register(6000, 3000))
+    assert check_history(right).holds
+    wrong = check_history(long_register(6000, 3000))
     assert wrong.violation is not None
     assert wrong.violation.culprit is not None
     assert wrong.violation.culprit.called == 4 * 3001
@@ -135,7 +135,7 @@ def test_an_interrupted_minimisation_blames_no_wrong_operation(monkeypatch: pyte
     for limit in range(1, 60):
         looks = count()
         stops = Budget(stopped=lambda maximum=limit, looks=looks: next(looks) >= maximum)  # type: ignore[misc]
-        result = judge(operations, budget=stops)
+        result = check_history(operations, budget=stops)
         if result.verdict is Verdict.UNKNOWN:
             assert result.unknown == "interrupted"
             continue

@@ -3,8 +3,6 @@
 import json
 from pathlib import Path
 
-import pytest
-
 from checker.report.mutation import render_json
 from checker.tools.mutate.mutation_run import MutationRequest
 from checker.tools.mutate.vacuity import check_vacuity
@@ -27,7 +25,7 @@ from quorate.specs.transactions.two_phase_commit import State, TwoPhaseCommit
 class Mixin:
     __slots__ = ()
 
-    def {written}(self, s: State) -> bool:
+    def consistency(self, s: State) -> bool:
         return len(s.heard) <= self.rms or s.decision is None
 
 @frozen
@@ -36,18 +34,16 @@ class Sub(Mixin, TwoPhaseCommit):
 """
 
 
-@pytest.mark.parametrize("written", ["no_disagreement", "consistency"])
-@pytest.mark.parametrize("accepted", ["no_disagreement", "consistency"])
-def test_undecorated_override_of_a_renamed_property(written: str, accepted: str, tmp_path: Path) -> None:
+def test_undecorated_override_in_a_mixin(tmp_path: Path) -> None:
     spec, baseline = tmp_path / "spec.py", tmp_path / "baseline.toml"
-    spec.write_text(OVERRIDE.format(written=written))
+    spec.write_text(OVERRIDE)
     baseline.write_text(
-        f"[[accepted]]\nspec = '{spec}'\nmethod = 'Mixin.{accepted}'\ntext = 's.decision is None'\nreason = 'ok'"
+        f"[[accepted]]\nspec = '{spec}'\nmethod = 'Mixin.consistency'\ntext = 's.decision is None'\nreason = 'ok'"
     )
     result = check_vacuity(MutationRequest(str(spec), constants=("rms=1",), baseline=str(baseline)))
     assert (result.exit_code, result.stale) == (0, ())
-    assert [mutant.method for mutant in result.tried] == [f"Mixin.{written}"] * 2
+    assert [mutant.method for mutant in result.tried] == ["Mixin.consistency"] * 2
     assert [(mutant["method"], mutant["by"]) for mutant in json.loads(render_json(result))["mutants"]] == [
-        ("Mixin.no_disagreement", ["no_disagreement"]),
-        ("Mixin.no_disagreement", []),
+        ("Mixin.consistency", ["consistency"]),
+        ("Mixin.consistency", []),
     ]

@@ -7,7 +7,7 @@ import attrs
 import pytest
 
 from checker.api import check_model as check
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.engine.declare import declare
