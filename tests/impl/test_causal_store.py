@@ -20,7 +20,7 @@ from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import NullJournal
 from specs.consistency.causal_replica import Progress, Update
 from specs.consistency.causal_snapshot_replica import Snapshot
-from specs.consistency.histories import Replica
+from specs.consistency.requests import Replica
 
 URL = "http://n1"
 CONFIG = NodeConfig("n1", ("n1", "n2"), {"n1": URL}, Timing(), "token")

@@ -8,8 +8,10 @@ from pathlib import Path
 import pytest
 from quorate import CallError, CorruptLog, WarningCode, WriteAheadLog
 
+from checker.cli import cluster_init
 from checker.lang import Receive, Request, Start, Timeout
 from checker.library.node_specs import find_protocol
+from checker.tools.diff import diff
 from impl.cluster.schema_guard import check_database
 from impl.cluster.settings import Timing
 from impl.codec import Malformed
@@ -20,6 +22,7 @@ from impl.services.generic.notation import MAX_TOKENS, parse_value
 from impl.services.generic.spec_export import read_records, write_records
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
+from tests.checking.small_budgets import lower_budgets
 from tests.one_search import check
 from tests.verdicts.test_cases import run as quorate
 
@@ -257,6 +260,20 @@ def test_a_peer_with_other_fields_in_a_message_is_refused(write):
     assert "`Total`" in new.evolution.compare_peer(old.schema.shared, "here", "there")
 
 
+@pytest.fixture
+def diff_rolling(write, monkeypatch):
+    """Compare a version with the first, without the phases that have no bearing on mixed clusters."""
+    lower_budgets(monkeypatch)
+    for phase in ("_with_larger_systems", "_with_details", "with_lost_work", "with_coverage"):
+        monkeypatch.setattr(diff, phase, lambda pair, difference, *_: difference)
+
+    def run(*edits):
+        outcome = quorate("diff", write(), write(*edits), "--rolling", "--format", "json", *FIXED)
+        return outcome.exit_code, json.loads(outcome.stdout)["mixture"]
+
+    return run
+
+
 @pytest.mark.parametrize(
     ("edits", "is_safe"),
     [
@@ -265,17 +282,14 @@ def test_a_peer_with_other_fields_in_a_message_is_refused(write):
         ([*MARKS, TO_MARKS, ("range(count)", "range(count - 1)")], False),
     ],
 )
-def test_diff_checks_the_mixed_clusters(edits, is_safe, write):
-    outcome = quorate("diff", write(), write(*edits), "--rolling", "--format", "json", *FIXED)
-    mixture = json.loads(outcome.stdout)["mixture"]
-    assert (mixture["stopped"], outcome.exit_code != 1) == (None, is_safe)
+def test_diff_checks_the_mixed_clusters(edits, is_safe, diff_rolling):
+    exit_code, mixture = diff_rolling(*edits)
+    assert (mixture["stopped"], mixture["refuted"] is None, exit_code != 1) == (None, is_safe, is_safe)
 
 
-def test_diff_does_not_pass_a_mixture_in_which_a_message_class_differs(write):
-    outcome = quorate(
-        "diff", write(), write(("(0, 3)", "(0, 4)"), ADDED), "--rolling", "--format", "json", *FIXED
-    )
-    assert "message class" in json.loads(outcome.stdout)["mixture"]["stopped"]
+def test_diff_does_not_pass_a_mixture_in_which_a_message_class_differs(diff_rolling):
+    exit_code, mixture = diff_rolling(("(0, 3)", "(0, 4)"), ADDED)
+    assert (exit_code, "message class" in mixture["stopped"]) == (3, True)
 
 
 def test_an_export_keeps_the_count_of_unanswered_requests(tmp_path):
@@ -292,14 +306,17 @@ def test_an_export_keeps_the_count_of_unanswered_requests(tmp_path):
     ("edits", "nodes"), [([], "n1, n2"), ([("@frozen\n", "@tolerates(nodes=3)\n@frozen\n")], "n1, n2, n3")]
 )
 def test_init_chooses_a_size_that_the_model_claims(edits, nodes, write, tmp_path):
-    outcome = quorate("cluster", "init", "--cluster", tmp_path / "c", "--service", write(*edits))
+    outcome = quorate(
+        "cluster", "init", "--cluster", tmp_path / "c", "--service", write(*edits), "--unchecked"
+    )
     assert outcome.stdout.endswith(f"with the nodes {nodes}\n")
 
 
 @pytest.mark.parametrize(
     ("constant", "options", "exit_code"), [("", [], 1), ("", ["--unchecked"], 0), ("crashes: int = 0", [], 0)]
 )
-def test_init_refuses_a_spec_that_a_crash_breaks(constant, options, exit_code, write, tmp_path):
+def test_init_refuses_a_spec_that_a_crash_breaks(constant, options, exit_code, write, tmp_path, monkeypatch):
+    monkeypatch.setattr(cluster_init, "STEPS", 500)
     spec = write((COUNT, "    count: Number = 0\n"), ("requests: int = 2", constant))
     outcome = quorate("cluster", "init", "--cluster", tmp_path / "c", "--service", spec, *options)
     assert (outcome.exit_code, (tmp_path / "c").exists()) == (exit_code, not exit_code)
@@ -390,7 +407,7 @@ def cluster(tmp_path):
 
 
 def test_a_cluster_is_upgraded_under_load_and_exported(cluster, write, tmp_path):
-    cluster("init", "--service", write())
+    cluster("init", "--service", write(), "--unchecked")
     cluster("start")
     replies, is_over = [], threading.Event()
 
@@ -422,10 +439,9 @@ def test_a_cluster_is_upgraded_under_load_and_exported(cluster, write, tmp_path)
     cluster("stop")
     cluster("export", tmp_path / "stopped.json", "--from-folder", tmp_path / "c")
     for name, least in (("running", 1), ("stopped", values[-1])):
-        cluster("init", "--service", new, "--from", tmp_path / f"{name}.json", name=name)
-        cluster("start", name=name)
-        state = {x: y["state"] for x, y in json.loads(cluster("state", "--json", name=name)).items()}
-        assert len(state["n1"]["marks"]) >= least
+        cluster("init", "--service", new, "--unchecked", "--from", tmp_path / f"{name}.json", name=name)
+        cluster("start", "n1", name=name)
+        assert len(json.loads(cluster("state", "--json", "n1", name=name))["n1"]["state"]["marks"]) >= least
         cluster("stop", name=name)
 
 

@@ -50,7 +50,7 @@ def test_a_timer_never_fires_early():
 
 
 def test_a_stopped_process_does_not_act_on_an_expired_lease(folder):  # noqa: F811
-    assert run("cluster", "init", "--service", f"{WATCH}:Watch")[0] == 0
+    assert run("cluster", "init", "--service", f"{WATCH}:Watch", "--unchecked")[0] == 0
     settings = tomllib.loads((folder / "cluster.toml").read_text())
     assert (settings["tick"], settings["timers"]) == (0.5, {"heartbeat_timeout": [3, 4]})
     edit(folder / "cluster.toml", "tick = 0.5", "tick = 0.25")

@@ -56,7 +56,7 @@ def types() -> Types:
 
 
 def test_a_spec_runs_survives_kills_and_refuses_other_types(folder: Path) -> None:
-    assert run("cluster", "init", "--service", SHELF, "-c", "largest=99")[0] == 0
+    assert run("cluster", "init", "--service", SHELF, "-c", "largest=99", "--unchecked")[0] == 0
     edit(folder / "cluster.toml", "service =", "journal = true\nservice =")
     assert run("cluster", "start") == (0, "n1, n2, n3: running")
     with Client(folder, node="n1") as client, ThreadPoolExecutor(4) as pool:
@@ -147,7 +147,11 @@ def test_init_examines_the_spec(old: str, new: str, message: str, folder: Path, 
 
 
 def test_nodes_start_in_the_initial_state_that_a_model_chooses(folder: Path) -> None:
-    assert run("cluster", "init", "--service", "paxos-nodes")[0] == run("cluster", "start")[0] == 0
+    assert (
+        run("cluster", "init", "--service", "paxos-nodes", "--unchecked")[0]
+        == run("cluster", "start")[0]
+        == 0
+    )
     assert any(node["state"]["mine"] for node in json.loads(run("cluster", "state", "--json")[1]).values())
 
 
@@ -290,7 +294,8 @@ def test_a_reply_without_a_request_makes_later_ones_ambiguous() -> None:
 
 
 def test_a_release_is_not_answered_as_if_the_lock_were_held(folder: Path) -> None:
-    assert run("cluster", "init", "--service", SPECS / "lock_server.py")[0] == run("cluster", "start")[0] == 0
+    assert run("cluster", "init", "--service", SPECS / "lock_server.py", "--unchecked")[0] == 0
+    assert run("cluster", "start")[0] == 0
     assert [run("cluster", "request", text)[1] for text in ("Acquire(1)", "Acquire(2)", "Release(1)")] == [
         "n1: Granted()",
         "n1: accepted, no reply",
@@ -299,7 +304,7 @@ def test_a_release_is_not_answered_as_if_the_lock_were_held(folder: Path) -> Non
 
 
 def test_a_reply_that_names_its_request_is_the_answer_after_a_crash(folder: Path) -> None:
-    assert run("cluster", "init", "--service", SPECS / "tickets.py")[0] == 0
+    assert run("cluster", "init", "--service", SPECS / "tickets.py", "--unchecked")[0] == 0
     edit(folder / "cluster.toml", "service =", "journal = true\nservice =")
     assert run("cluster", "start")[0] == run("cluster", "stop", "--kill", "n2", "n3")[0] == 0
     assert run("cluster", "request", "--node", "n1", "Take()") == (0, "n1: accepted, no reply")

@@ -2,6 +2,7 @@
 
 from copy import copy, deepcopy
 from dataclasses import dataclass, field
+from functools import cache
 from random import Random
 from typing import NamedTuple
 
@@ -28,11 +29,16 @@ from specs.reference.two_phase_commit import ReferenceTwoPhaseCommit
 from tests.lang.test_node_runner import Sharing
 
 
+@cache
+def build_types(model):
+    return Types(model, {n: repr(n) for n in model.every(NodeId)}, {})
+
+
 class HostedNode:
     """One node with its disk, as a host without a journal runs it."""
 
     def __init__(self, model, me, *, keeps_states=False):
-        self.types = Types(model, {n: repr(n) for n in model.every(NodeId)}, {})
+        self.types = build_types(model)
         self.me, self.records, self.written, self.keeps_states = me, {}, 0, keeps_states
         self.restart()
 
@@ -57,9 +63,16 @@ class HostedNode:
         return batch
 
 
+@pytest.fixture(params=[None, "a reason"], ids=["tracked", "untracked"])
+def either_tracking(request, monkeypatch):
+    """Choose the mode. Otherwise each start reads the source of every module that this file uses."""
+    monkeypatch.setattr(in_place, "find_tracking_obstacle", lambda model: request.param)
+
+
 @pytest.mark.parametrize("cls", [Sharing, ReferenceRaft, MultiPaxos, ReferenceTwoPhaseCommit])
 def test_random_runs_agree_with_the_simulator_and_the_checker(cls, monkeypatch):
     monkeypatch.setattr(archive, "MIN_PATCHED", 0)
+    monkeypatch.setattr(in_place, "find_tracking_obstacle", cache(in_place.find_tracking_obstacle))
     model, rng = cls(nodes=3), Random(0)
     checker, simulator = isolate(model), Runners(model)
     hosts = {me: HostedNode(model, me) for me in sorted(model.every(NodeId), key=repr)}
@@ -247,7 +260,7 @@ def test_each_statement_agrees_with_the_checker(group):
         "s.other = ()",
     ],
 )
-def test_a_failed_step_is_dropped_whole(mistake):
+def test_a_failed_step_is_dropped_whole(mistake, either_tracking):
     host = HostedNode(Interpreting(), NodeId(1))
     before = deepcopy(host.state)
     code = f"s.numbers.append(9)\ndel s.table[1]\ns.groups[0].clear()\ns.cell.value = 5\n{mistake}"
@@ -297,7 +310,8 @@ def test_a_log_that_only_grows_is_not_written_again():
     assert [entry.command.id for entry in host.state.log] == [*range(300)]
 
 
-def test_the_records_of_a_queue_do_not_grow():
+def test_the_records_of_a_queue_do_not_grow(monkeypatch):
+    monkeypatch.setattr(in_place, "find_tracking_obstacle", lambda model: None)
     host = HostedNode(Interpreting(), NodeId(1))
     host.handle(Request(Run("s.numbers = [*range(1000, 1500)]")))
     for _ in range(500):
@@ -407,7 +421,7 @@ class Replacing(System[Replacer]):
         "s.jobs.pop(); s.jobs.append(Job(1, 'new'))",
     ],
 )
-def test_a_value_replaces_one_that_is_only_equal(code):
+def test_a_value_replaces_one_that_is_only_equal(code, either_tracking):
     model, me = Replacing(), NodeId(1)
     host, checker, state = HostedNode(model, me), isolate(model), model.boot(me)
     for request in (Run("s.itemised = (Put(1),)"), Run(code)):

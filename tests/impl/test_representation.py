@@ -35,7 +35,7 @@ from specs.consensus.raft.server import Entry, Node, Role, Timer
 from specs.consensus.raft.snapshots import Compaction, InstallSnapshot
 from specs.consistency.causal_replica import CausalReplica, Update
 from specs.consistency.causal_replicas import CausalReplicas, Ranking
-from specs.consistency.histories import Replica
+from specs.consistency.requests import Replica
 from specs.consistency.timestamp_snapshot_replica import TimestampSnapshotReplica
 from specs.store import keys, locks, machine, sessions, world
 from specs.store.small_tables import SmallTable

@@ -65,7 +65,7 @@ def cluster(tmp_path, monkeypatch):
 
 
 def start(service, nodes):
-    for arguments in (("init", "--service", service, "--nodes", nodes), ("start",)):
+    for arguments in (("init", "--service", service, "--nodes", nodes, "--unchecked"), ("start",)):
         code, output = run("cluster", *arguments)
         assert code == 0, output
 
