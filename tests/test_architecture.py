@@ -60,7 +60,7 @@ SOURCE_READERS = {
     "checker.engine.coroutine_replay": "comparison",
     "checker.engine.why": "explain walker",
     "checker.explorer": "divergence listing",
-    "checker.lang": "arithmetic closures constant_flow loops mentions plain reachable_strings source",
+    "checker.lang": "arithmetic closures constant_flow loops mentions plain source",
     "checker.library": "neighbours node_specs spec_imports",
     "checker.proofs": "assumptions termination",
     "checker.proofs.clusters": "abstraction",

@@ -1,19 +1,20 @@
 """Clients send the strings that a handler compares with, wherever in the spec they are defined."""
 
 import linecache
-import re
 from dataclasses import dataclass
-from enum import Enum
-from typing import Literal, NamedTuple
+from pathlib import Path
+from typing import Literal
 
 import pytest
 from quorate import BaseNode, System, frozen, on_request, on_timer
 
 from checker.api import check_model
+from checker.checking.caveats import lint_warnings
+from checker.engine.declare import declare
 from checker.lang.mentions import list_mentions
 from checker.lang.node_handlers import parts_of
-from checker.lang.reachable_strings import find_reachable_strings
 from checker.library.discovery import find
+from checker.result.diagnostics import WarningCode
 
 RULES = """
 import enum
@@ -234,6 +235,13 @@ MISSED = {
     "helper_with_a_role": ("rules.Guard().is_admin()", "guarded"),
     "helper_with_invalid_annotation": ("request.op == rules.Untyped().word", "untyped"),
 }
+"""Less direct uses of a string. Clients send it, or else a warning names it, or else the code that may use it."""
+
+SENT = {"values_of_enum", "name_of_member", "helper_with_a_role"}
+NAMED = {
+    "field_of_helper", "starred_parameter", "pop", "intersection", "role", "default_of_field",
+    "helper_with_invalid_annotation",
+}  # fmt: skip
 
 
 def write_spec(folder, case, test):
@@ -300,8 +308,13 @@ def test_a_later_import_does_not_hide_a_string(case, tmp_path):
 @pytest.mark.parametrize("case", MISSED)
 def test_a_string_is_found_whatever_the_handler_does_with_it(case, tmp_path):
     test, word = MISSED[case]
-    (part,) = parts_of(write_spec(tmp_path, case, test))
-    assert word in find_reachable_strings([part.code])
+    spec = write_spec(tmp_path, case, test)
+    if case in SENT:
+        assert word in list_mentions([part.code for part in parts_of(spec)])
+        return
+    (gap,) = (each for each in lint_warnings(declare(spec())) if each.code is WarningCode.INSPECTED_STRING)
+    assert Path(gap.at.file).parent == tmp_path
+    assert case not in NAMED or repr(word) in gap
 
 
 def test_choosing_the_number_of_strings_does_not_silence_the_warning():
@@ -310,12 +323,10 @@ def test_choosing_the_number_of_strings_does_not_silence_the_warning():
         nodes: int = 1
         strings: int = 2
 
-    result = check_model(Store(), deadlock=False, engine="python")
-    (warning,) = (each for each in result.warnings if "the handlers use" in each)
-    line = re.match(
-        r"the handlers use 'drop' \(.*test_mentions.py:(\d+)\), which clients never send", warning
-    )
-    assert ".pop(" in linecache.getline(__file__, int(line[1]))
+    result = check_model(Store(), deadlock=False, engine="python", larger_bounds=False)
+    (gap,) = (each for each in result.warnings if each.code is WarningCode.INSPECTED_STRING)
+    assert "'drop', which clients may never send" in gap
+    assert ".pop(" in linecache.getline(gap.at.file, gap.at.line)
 
 
 def test_the_values_of_a_table_are_not_sent_for_a_lookup(tmp_path):
@@ -351,39 +362,6 @@ class Replica(BaseNode):
     def serve(self, request: Command) -> None:
         if self.role == "follower" and request.op == "promote":
             self.role = "leader"
-
-
-class Put(NamedTuple):
-    op: str
-
-
-class Phase(Enum):
-    IDLE = 0
-    BUSY = 1
-
-
-MaybePhase = Phase | None
-
-
-class Lock:
-    class State(Enum):
-        FREE = 0
-
-
-class Worker(BaseNode):
-    class Load(Enum):
-        HIGH = 0
-
-    phase: Phase = Phase.IDLE
-
-    @on_request
-    def serve(self, request: Put) -> None:
-        if self.Load.HIGH.value == Lock.State.FREE.value and isinstance(self.phase, MaybePhase):
-            self.phase = Phase.BUSY
-
-
-def test_the_names_of_fields_and_members_are_not_reported():
-    assert find_reachable_strings([Worker]) == {}
 
 
 def test_the_strings_of_a_role_are_not_sent():
