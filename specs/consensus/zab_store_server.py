@@ -41,8 +41,7 @@ from specs.consensus.zab_messages import (
     Value,
 )
 from specs.consensus.zab_server import Phase, RuleStep, Server, ZabRules
-from specs.consistency.histories import Key
-from specs.consistency.requests import Answer, Data, Get, Put
+from specs.consistency.requests import Answer, Data, Get, Key, Put
 
 
 class Timer(Enum):

@@ -27,7 +27,7 @@ from quorate import (
     sometimes,
 )
 
-from specs.consistency.histories import Key, Replica
+from specs.consistency.requests import Key, Replica
 
 Count = Annotated[int, Between(0, "writes")]
 Timestamp = Annotated[int, Between(1, "max_timestamp")]

@@ -6,7 +6,7 @@ from specs.consistency import causal_replica, causal_replicas, timestamp_replica
 from specs.consistency.abstract_causal_store import AbstractCausalStore, Store, Write
 from specs.consistency.causal_replicas import CausalReplicas
 from specs.consistency.causal_snapshots import CausalSnapshots
-from specs.consistency.histories import Replica
+from specs.consistency.requests import Replica
 from specs.consistency.timestamp_replicas import TimestampReplicas
 
 

@@ -29,7 +29,7 @@ from quorate import (
     frozen,
 )
 
-from specs.consistency.histories import Key, Replica
+from specs.consistency.requests import Key, Replica
 
 
 class Value(Sort, label="v"):

@@ -82,7 +82,7 @@ from specs.consistency.causal_replica import (
     Update,
     Vector,
 )
-from specs.consistency.histories import Key, Replica
+from specs.consistency.requests import Key, Replica
 
 Writes = frozenset[Update]
 """The history: every write that any replica has ever held."""

@@ -23,7 +23,7 @@ from specs.consistency.causal_replica import (
     Update,
     Vector,
 )
-from specs.consistency.histories import Replica
+from specs.consistency.requests import Replica
 
 
 @frozen

@@ -11,7 +11,7 @@ from quorate import Cluster, Formula, World, all_of, always, frozen, sometimes, 
 from specs.consistency.causal_replica import Answer, Command, Local, Timer, Update, Vector
 from specs.consistency.causal_replicas import CausalReplicas, Writes
 from specs.consistency.causal_snapshot_replica import CausalSnapshotReplica, Message, Snapshot
-from specs.consistency.histories import Replica
+from specs.consistency.requests import Replica
 
 State = World[Replica, Local, Message, Timer, Answer, Writes]
 

@@ -1,8 +1,10 @@
 """Clients for cluster models: requests with unique ids, their history, and its consistency.
 
-`specs.consistency.histories` defines the consistency models. Its clients wait for every reply, and each has
-its own replica. Here a reply may be lost and a node may crash, so any request may stay pending for ever. A
-pending write may or may not take effect.
+A reply may be lost and a node may crash, so any request may stay pending for ever. A pending write may or may not
+take effect.
+
+The history is a set, so states that differ only in the order of concurrent requests are one state.
+`checker.lang.operations` needs a sequence, and compiled code cannot make one from a set of symmetric values.
 
 Modelling decisions.
 
@@ -14,8 +16,7 @@ from typing import Annotated, Generic, Protocol, TypeVar
 
 from quorate import Between, Capacity, Map, Packet, RecordingCluster, World, evolve, final, frozen
 
-from specs.consistency.histories import Key
-from specs.consistency.requests import Answer, Data, Get, Id, Put
+from specs.consistency.requests import Answer, Data, Get, Id, Key, Put
 
 
 class Identified(Protocol):

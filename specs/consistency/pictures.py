@@ -142,87 +142,37 @@ def draw_timestamp_replicas(model: Any, w: Any) -> Picture:
 # -- abstract stores ------------------------------------------------------------------------------
 
 
-def _format_written(value: Any) -> str:
-    """Name a written value after its writer and the number of the operation."""
-    return "nothing" if value is None else f"{value.by}.{value.number}"
+def _format_request(request: Any) -> str:
+    return f"reads {request.key}" if request.value is None else f"writes {request.key} = {request.value}"
 
 
-def _format_operation(operation: Any) -> str:
-    if operation.writes:
-        return f"writes {operation.key} = {_format_written(operation.value)}"
-    return f"reads {operation.key}" + (f": {_format_written(operation.value)}" if operation.over else "")
-
-
-def draw_replicated_store(model: Any, s: Any) -> Picture:
-    """The vector clocks, and the updates whose causes a replica has not applied yet."""
-
-    def list_waiting(r: Any) -> list[tuple[str, Any]]:
-        missing = sorted((u for u in s.updates if u.vector[u.value.by] > s.vectors[r][u.value.by]), key=str)
-        return [(_format_written(u.value), u.vector) for u in missing if not model.may_apply(s.vectors[r], u)]
-
-    replicas = {
-        r: (
-            s.vectors[r],
-            {key: copy and _format_written(copy.value) for key, copy in s.copies[r].items()},
-            list_waiting(r),
-        )
-        for r in s.vectors
-    }
+def draw_store(model: Any, s: Any) -> Picture:
+    """The requests that each replica has applied, and the clients that wait."""
+    cells = [Cell(_format_request(op.request), f"by {op.node}", color=op.node) for op in s.history]
+    waiting = {op.node for op in s.history if not op.replies}
     roles = [
-        Role(
-            r,
-            "cut off" if r in s.cut else "replica",
-            format_vector(s.vectors[r]),
-            "muted" if r in s.cut else "plain",
-        )
-        for r in s.vectors
-    ]
-    return [
-        *roles,
-        _draw_replicas(replicas),
-        Banner("The value r1.2 was written by operation 2 of r1.", "muted"),
-    ]
-
-
-def draw_ordered_store(model: Any, s: Any) -> Picture:
-    """The total order, and how much of it each replica has executed."""
-
-    def draw_item(item: Any) -> Cell:
-        return Cell(f"{'read' if item.value is None else 'write'} {item.key}", f"by {item.by}", color=item.by)
-
-    rows = {
-        "order": [draw_item(item) for item in s.order],
-        **{r: [Cell("✓", tone="good")] * s.applied[r] for r in s.applied},
-    }
-    roles = [
-        Role(r, "cut off" if r in s.cut else "replica", "client waits", "warn")
-        if any(not operation.over for operation in s.history[r])
-        else Role(r, "cut off" if r in s.cut else "replica", f"executed {s.applied[r]}")
+        Role(r, "cut off" if r in s.cut else "replica", *(("client waits", "warn") if r in waiting else ()))
         for r in s.applied
     ]
-    return [*roles, Grid(rows, title="One total order; ✓ = executed")]
+    rows = {r: [cells[position] for position in applied] for r, applied in s.applied.items()}
+    return [
+        *roles,
+        Grid({"history": cells, **rows}, title="All requests, and those that each replica has applied"),
+    ]
 
 
 def describe_store_step(model: Any, step: TraceStep) -> str | None:
     """Describe a step of an abstract store."""
-    r, after = step.arguments.get("r"), step.after
-    match step.action:
-        case "client_writes" | "client_reads":
-            operation = after.history[r][-1]
-            return (
-                f"The client of {r} {_format_operation(operation)}{'' if operation.over else ', and waits'}"
-            )
-        case "replica_applies" if "update" in step.arguments:
-            update = step.arguments["update"]
-            return f"{r} applies the update {update.key} = {_format_written(update.value)}"
-        case "replica_applies":
-            item = after.order[after.applied[r] - 1]
-            return f"{r} executes the next operation in the order: {item.by}'s {'read' if item.value is None else 'write'} of {item.key}"
-        case "network_orders":
-            return f"The request of {r} gets position {len(after.order)} in the total order"
-        case "network_cuts":
-            return f"{r} is cut off from the others"
-    return None
+    r, position = step.arguments["r"], step.arguments.get("position", -1)
+    if step.action == "network_cuts":
+        return f"{r} is cut off from the others"
+    op = step.after.history[position]
+    text = f"client of {op.node} {_format_request(op.request)}"
+    if op.node == r and op.request.value is None:
+        text += "".join(f" and gets {'nothing' if value is None else value}" for value in op.replies)
+    if step.action == "replica_applies":
+        return f"{r} applies a request: the {text}"
+    return f"The {text}{'' if op.replies else ', and waits'}"
 
 
 def draw_abstract_causal_store(model: Any, s: Any) -> Picture:
@@ -245,8 +195,7 @@ HOOKS = {
         "caption": describe_causal_step,
         "message_label": label_message,
     },
-    "OrderedStore": {"picture": draw_ordered_store, "caption": describe_store_step},
-    "ReplicatedStore": {"picture": draw_replicated_store, "caption": describe_store_step},
+    "LinearizableStore": {"picture": draw_store, "caption": describe_store_step},
     "TimestampReplicas": {
         "picture": draw_timestamp_replicas,
         "caption": describe_gossip,

@@ -8,7 +8,13 @@ from typing import Annotated, ClassVar, Generic, TypeVar
 
 from quorate import Between, Sort, frozen
 
-from specs.consistency.histories import Key
+
+class Replica(Sort, label="r"):
+    """A server with a copy of the store and one local client."""
+
+
+class Key(Sort, label="k"):
+    """A key of the store."""
 
 
 class Data(Sort, label="d"):

@@ -3,7 +3,8 @@
 Source: Mustaque Ahamad and others, "Causal Memory: Definitions, Implementation, and Programming", 1995.
 
 A message stays in the state once it is sent, so it can arrive late, twice or never. A read returns the local copy, and
-a write stands for its own value. Left out: client histories and partitions, which `causal-store` has.
+a write stands for its own value. Left out: client histories and partitions, which
+`causal-store-against-all` has.
 """
 
 from dataclasses import dataclass

@@ -1,6 +1,9 @@
 """A store ordered by timestamps, one replica: Lamport clocks, causal delivery and anti-entropy.
 
-Sources: those of `specs.consistency.timestamp_store`.
+Sources: Leslie Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 21(7), 1978 (the
+clocks and the order); Robert Thomas, "A Majority Consensus Approach to Concurrency Control for Multiple Copy
+Databases", TODS 4(2), 1979 (the last writer wins); Ahmed Bouajjani, Constantin Enea, Rachid Guerraoui and Jad
+Hamza, "On Verifying Causal Consistency", POPL 2017 (causal convergence).
 
 A replica answers every request at once. It gives a write the next time of its Lamport clock, and sends it to
 the others with its version vector. They apply it only after its causes. A read returns the write with the
@@ -26,8 +29,7 @@ from quorate import (
     frozen,
 )
 
-from specs.consistency.histories import Key, Replica
-from specs.consistency.requests import Answer, Data, Get, Number, Put
+from specs.consistency.requests import Answer, Data, Get, Key, Number, Put, Replica
 
 
 class Timer(Enum):

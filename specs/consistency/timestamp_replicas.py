@@ -1,7 +1,6 @@
 """A store ordered by timestamps, on a lossy network: always available, and convergent.
 
-Sources: those of `specs.consistency.timestamp_store`. The protocol of one replica is in
-`specs.consistency.timestamp_replica`.
+Sources: those of `specs.consistency.timestamp_replica`, which has the protocol of one replica.
 
 Together the properties are causal convergence: there is one order of all writes, in which causes come first,
 and a read returns the last of the writes that its replica has applied. This depends on clocks that advance on
@@ -17,8 +16,7 @@ Modelling decisions.
 from quorate import Goal, Send, World, always, frozen, sometimes, tolerates
 
 from specs.consistency.clients import StoreCalls, StoreClients
-from specs.consistency.histories import Key, Replica
-from specs.consistency.requests import Answer, Get, Number, Put
+from specs.consistency.requests import Answer, Get, Key, Number, Put, Replica
 from specs.consistency.timestamp_replica import Local, Message, Progress, Timer, TimestampReplica, Update
 
 State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica, Number]]

@@ -13,8 +13,7 @@ from typing import Annotated, ClassVar
 from quorate import Capacity, Durable, Map, NodeProtocol, Send, Step, evolve, extend, frozen
 
 from specs.consistency import timestamp_replica
-from specs.consistency.histories import Key, Replica
-from specs.consistency.requests import Answer, Data, Number
+from specs.consistency.requests import Answer, Data, Key, Number, Replica
 from specs.consistency.timestamp_replica import (
     Command,
     Local,

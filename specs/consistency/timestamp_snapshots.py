@@ -25,8 +25,7 @@ from quorate import (
 
 from specs.consistency.abstract_causal_store import AbstractCausalStore, Store, Write
 from specs.consistency.clients import Calls, StoreClients
-from specs.consistency.histories import Replica
-from specs.consistency.requests import Answer, Get, Number, Put
+from specs.consistency.requests import Answer, Get, Number, Put, Replica
 from specs.consistency.timestamp_replica import Command, Progress, Timer, Update, Vector
 from specs.consistency.timestamp_snapshot_replica import (
     Compacted,

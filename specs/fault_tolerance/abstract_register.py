@@ -31,8 +31,7 @@ from quorate import (
     tolerates,
 )
 
-from specs.consistency.histories import Replica
-from specs.consistency.requests import Data, Number
+from specs.consistency.requests import Data, Number, Replica
 
 Timestamp = Annotated[int, Between(0, "max_timestamp")]
 

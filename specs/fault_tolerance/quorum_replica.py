@@ -28,8 +28,7 @@ from quorate import (
     frozen,
 )
 
-from specs.consistency.histories import Key, Replica
-from specs.consistency.requests import Answer, Data, Get, Number, Put
+from specs.consistency.requests import Answer, Data, Get, Key, Number, Put, Replica
 
 
 class Timer(Enum):

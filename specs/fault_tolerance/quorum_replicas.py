@@ -18,8 +18,7 @@ from typing import Annotated
 from quorate import Between, Goal, World, always, frozen, sometimes, tolerates
 
 from specs.consistency.clients import StoreCalls, StoreClients
-from specs.consistency.histories import Replica
-from specs.consistency.requests import Answer, Get, Number
+from specs.consistency.requests import Answer, Get, Number, Replica
 from specs.fault_tolerance.quorum_replica import Command, Copy, Local, Message, Next, QuorumReplica, Timer
 
 State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica, Number]]

@@ -18,8 +18,7 @@ from quorate import (
 )
 
 from specs.consistency.clients import Calls
-from specs.consistency.histories import Replica
-from specs.consistency.requests import Answer, Number, Put
+from specs.consistency.requests import Answer, Number, Put, Replica
 from specs.fault_tolerance.abstract_register import AbstractRegister, Choice, Register, Request
 from specs.fault_tolerance.quorum_replica import Command, Copy, Local, Message, Timer
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas

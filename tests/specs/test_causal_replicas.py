@@ -16,7 +16,7 @@ from specs.consistency.causal_replica import (
     Value,
     Write,
 )
-from specs.consistency.histories import Key, Replica
+from specs.consistency.requests import Key, Replica
 
 MODEL = CausalReplica(replicas=3, keys=2, writes=9, batch=2)
 A, B, C = Replica(1), Replica(2), Replica(3)

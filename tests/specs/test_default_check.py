@@ -18,15 +18,10 @@ MISTAKEN_CONSTANTS = {
 }
 """The constants that are the mistake, and so keep their values. So do those of a variant that changes no method."""
 
-THIRD_REPLICA = "needs a third replica, which this abstract model does not declare; the running service does"
-
 MISSED = {
-    "causal-store-does-not-pass-on": THIRD_REPLICA,
-    "causal-store-own-writes-only": THIRD_REPLICA,
     "optimistic-lock-ties": "needs a third transaction, and the size of a sort is not a bound",
     "paxos-sketch": "is another protocol, in which three acceptors need three values to split the vote",
     "saga-without-recovery": "needs a crash, and the saga has none by default",
-    "timestamp-store-own-writes-only": THIRD_REPLICA,
 }
 """The variants that a default check does not catch, with the reasons."""
 

@@ -36,9 +36,6 @@ ALONE = {"retry", "outbox", "saga"}
 # no sorts, with any constants
 WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-log", "store-sessions"}
 
-NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
-"""Specs whose counterexample takes long to find without it."""
-
 
 def entries() -> list[Entry]:
     """Every spec of the library."""
@@ -83,7 +80,7 @@ def assert_shape(entry: dict[str, Any], trace: Trace) -> None:
 @pytest.mark.parametrize(("engine", "entry"), [*cases()])
 def test_a_model_matches_the_manifest(engine: Engine, entry: dict[str, Any]) -> None:
     """This compares the verdict, and either TLC's three counts or the violated property and its trace length."""
-    result = run(engine, entry, symmetry=entry.get("symmetry", entry["spec"] in NEED_SYMMETRY))
+    result = run(engine, entry, symmetry=entry.get("symmetry", False))
     assert entry["verdict"] == str(result.verdict)
     if entry["verdict"] == "violated":
         (violated,) = result.violated

@@ -20,10 +20,10 @@ from checker.proofs.theory import Theory
 from checker.result.proof import WELL_DEFINED
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
-ELSEWHERE = {"raft", "perfect-failure-detector", "cas-counter", "tagged-counter", "linearizable-store"} | {
+ELSEWHERE = {"raft", "perfect-failure-detector", "cas-counter", "tagged-counter"} | {
     entry["spec"] for entry in MANIFEST["any_size"]
 }
-"""Specs whose lemmas another test drops; those of `linearizable-store` are those of `sequential-store`."""
+"""Specs whose lemmas another test drops."""
 FIRST = {
     entry["spec"]: entry
     for entry in reversed(MANIFEST["proof"])
@@ -32,7 +32,7 @@ FIRST = {
 """The first instance of each spec."""
 FOR_REFINEMENTS = {"versioned-counter": ["siblings_are_concurrent"]}
 """Lemmas that only the proof of a refinement needs."""
-MINUTES = {"failover-servers", "sequential-store", "grow-only-counter"}
+MINUTES = {"failover-servers", "grow-only-counter"}
 """Left out: the solver needs minutes to find their counterexamples."""
 QUERY_S = 3000
 """On a busy machine, a query can exceed the default limit, which would look like a lemma that does not hold."""

@@ -36,19 +36,15 @@ SOLVED_TOO = {"raft-elections"}
 NOT_SOLVED = {"abstract-raft", "acked-counter-replicas", "counter-replicas", "versioned-counter"}
 """Originals with a proof whose broken variants are only searched, because their formulas are large."""
 NOT_UNROLLED = NOT_SOLVED | {
-    "causal-store",
     "failover",
     "failover-servers",
     "failure-detector",
     "forgotten-outcomes",
     "grow-only-counter",
     "heartbeat-nodes",
-    "linearizable-store",
     "replicated-cas-counter",
     "retry",
-    "sequential-store",
     "timestamp-ordering",
-    "timestamp-store",
     "two-phase-commit-sites",
     "two-phase-locking",
 }
@@ -207,7 +203,7 @@ BEYOND = [entry for entry in BROKEN if entry["steps"] > (10 if entry.get("engine
 WITHIN = [entry for entry in BROKEN if entry not in BEYOND]
 """The variants of one protocol make nearly the same formulas, so each test below takes a fixed sample."""
 BY_INDUCTION = [entry for entry in UNSAFE if original_of(entry) in NOT_UNROLLED - NOT_SOLVED][::3]
-MINUTES = {"two-phase-commit-sites-lose-patience", "causal-store-against-all"}
+MINUTES = {"two-phase-commit-sites-lose-patience"}
 """Left out: the solver needs minutes to find their counterexamples."""
 
 

@@ -146,14 +146,21 @@ def view_simple_store(s: Any) -> Hashable:
 
 def view_store(s: Any) -> Hashable:
     """Reads change only the history."""
-    if len(s.updates) > 2 or any(not op.writes for ops in s.history.values() for op in ops):
+    if any(op.request.value is None for op in s.history):
         return None
-    data = by_name(s.copies, lambda data: by_name(data, lambda copy: copy and str(copy.value.by)))
-    return (
-        data,
-        by_name(s.vectors, by_name),
-        frozenset((str(u.value.by), by_name(u.vector)) for u in s.updates),
+
+    def count(positions: tuple[int, ...]) -> Hashable:
+        origins = [s.history[position].node for position in positions]
+        return by_name({r: origins.count(r) for r in s.applied})
+
+    def view_copy(positions: tuple[int, ...]) -> Hashable:
+        return by_name({"k1": str(s.history[positions[-1]].node) if positions else None}, lambda by: by)
+
+    updates = frozenset(
+        (str(op.node), count(s.applied[op.node][: s.applied[op.node].index(position) + 1]))
+        for position, op in enumerate(s.history)
     )
+    return by_name(s.applied, view_copy), by_name(s.applied, count), updates
 
 
 def view_simple_retry(s: Any) -> Hashable:
@@ -195,7 +202,9 @@ TIES = {
     "causal-store": (
         Instance("simple-causal-store", {}, view_simple_store),
         Instance(
-            "causal-store", {"replicas": 3, "keys": 1, "operations": 1, "partitions": False}, view_store
+            "causal-store-against-all",
+            {"replicas": 3, "keys": 1, "requests": 2, "partitions": False},
+            view_store,
         ),
     ),
     "retry": (Instance("simple-retry", {}, view_simple_retry), Instance("retry", {"crashes": 0}, view_retry)),

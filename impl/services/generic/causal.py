@@ -26,7 +26,7 @@ from impl.services.generic.setup import UNBOUNDED, table_conversion, without_ids
 from specs.consistency import causal_replica as causal
 from specs.consistency.causal_replica import CausalReplica, Update
 from specs.consistency.causal_snapshot_replica import CausalSnapshotReplica, Snapshot
-from specs.consistency.histories import Key, Replica
+from specs.consistency.requests import Key, Replica
 from specs.store.tables import Table
 
 BATCH = 1000

@@ -32,8 +32,7 @@ from specs.consensus.zab_server import Phase
 from specs.consensus.zab_snapshot_server import ZabSnapshotServer
 from specs.consensus.zab_store_server import ZabStoreServer
 from specs.consistency import timestamp_replica
-from specs.consistency.histories import Key, Replica
-from specs.consistency.requests import Data, Get, Put
+from specs.consistency.requests import Data, Get, Key, Put, Replica
 from specs.consistency.sequential_server import SequentialServer
 from specs.consistency.timestamp_replica import TimestampReplica, Update
 from specs.consistency.timestamp_snapshot_replica import TimestampSnapshotReplica

@@ -44,7 +44,6 @@ SMALL: dict[str, list[dict[str, Any]]] = {
         {"nodes": 2, "crashes": 1, "lossy": False, "fifo": True, "max_in_flight": 2},
     ],
     "raft-commits-earlier-terms": [{"nodes": 2}],
-    "causal-store-own-writes-only": [{"operations": 1}],
 }
 """Constants that bring out other paths, or that keep a spec small."""
 

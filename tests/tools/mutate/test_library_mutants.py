@@ -21,7 +21,7 @@ DONE = [
     "check-and-recover", "majority-vote", "quorum-register", "retry",
     "optimistic-lock", "pessimistic-lock", "timestamp-ordering", "two-phase-locking",
     "three-phase-commit", "two-phase-commit-sites", "forgotten-outcomes", "linearizable-store", "raft-elections",
-    "timestamp-store", "zab-settled", "paxos-commit", "causal-store", "raft-reconnection",
+    "zab-settled", "paxos-commit", "raft-reconnection",
     "replicated-cas-counter", "raft-transfer", "raft-lost-disk", "failover", "three-phase-commit-sites",
     "raft-snapshots", "failover-servers", "raft-pre-vote", "raft-reads",
     "raft-membership", "raft-store", "paxos-nodes", "causal-replicas", "zab",
@@ -41,7 +41,7 @@ DONE = [
 
 ELSEWHERE = [
     "paxos-nodes-reliable", "perfect-failure-detector", "raft-reads-as-raft", "raft-reads-led",
-    "raft-snapshots-as-raft", "raft-transfer-as-raft", "sequential-store", "store-leases",
+    "raft-snapshots-as-raft", "raft-transfer-as-raft", "store-leases",
     "sequential-snapshots",
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
