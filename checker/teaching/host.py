@@ -40,10 +40,13 @@ class _FormError(Exception):
 
 
 class _Modules:
-    """The modules of one run of a submission. They may import each other, and the lecturer's `own` ones."""
+    """The modules of one run of a submission. They may import each other, and the lecturer's `own` ones.
 
-    def __init__(self, sources: Mapping[str, str], own: Mapping[str, ModuleType]) -> None:
-        self._sources, self._own = sources, own
+    `refusal` ends the message about an import of any other spec.
+    """
+
+    def __init__(self, sources: Mapping[str, str], own: Mapping[str, ModuleType], refusal: str) -> None:
+        self._sources, self._own, self._refusal = sources, own, refusal
         self.loaded: dict[str, ModuleType] = {}
 
     def run(self, name: str) -> ModuleType:
@@ -61,7 +64,7 @@ class _Modules:
         if name in self._own:
             return self._own[name]
         if name.startswith(("specs.", "quorate.specs.")) and name not in sys.modules:
-            raise Forbidden(f"may not import `{name}`, which is not part of this exercise's spec")
+            raise Forbidden(f"may not import `{name}`{self._refusal}")
         if name in self._sources and name not in (*sys.stdlib_module_names, "quorate", "specs"):
             return self.run(name)
         return builtins.__import__(name, *arguments, **options)
@@ -151,7 +154,8 @@ class Host:
 
     def _load(self, sources: Mapping[str, str], main: str, name: str) -> dict[str, Any]:
         self._models = {}
-        self._cls = self._select_class(_Modules(sources, self._spec_modules).run(main), name)
+        modules = _Modules(sources, self._spec_modules, ", which is not part of this exercise's spec")
+        self._cls = self._select_class(modules.run(main), name)
         own = [cls for cls in self._cls.__mro__ if cls not in self._spec.__mro__]
         defined = {member for cls in own for member in vars(cls) if not member.startswith("_")}
         if extra := sorted(defined.intersection(dir(self._spec)).difference(self._methods)):
@@ -214,8 +218,6 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
     from checker.teaching.lab_node import LabNodeHost, Unusable
 
     setup, log = json.loads(Path(file).read_bytes()), os.dup(2)
-    for name in ("specs.labs.node", "quorate.specs.labs.node"):
-        import_module(name)
     simulate = _prepare_simulation(setup["lab"], setup["call_cpu_s"]) if "lab" in setup else None
     prepare_process(setup["sources"])
 
@@ -224,7 +226,7 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
         os._exit(1)
 
     def load() -> list[ModuleType]:
-        modules = _Modules(setup["sources"], {})
+        modules = _Modules(setup["sources"], {}, ": in a lab, derive each node from `quorate.BaseNode`")
         modules.run(setup["main"])
         return list(modules.loaded.values())
 
@@ -235,7 +237,7 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
         return
     signal.setitimer(signal.ITIMER_PROF, setup["call_cpu_s"])
     try:
-        host = LabNodeHost(setup["sources"].values(), load, _describe_lab_error, LabNames(*setup["names"]))
+        host = LabNodeHost(setup["sources"].values(), load(), _describe_lab_error, LabNames(*setup["names"]))
     except (Exception, SystemExit, EndlessLoop) as error:
         stop(f"it cannot be imported: {_describe_lab_error(error)}")
     try:

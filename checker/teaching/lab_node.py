@@ -1,16 +1,14 @@
 """Runs one node of a lab's solution in Python, behind the adapter protocol. `host` loads it and serves the lines.
 
-A node may hold any Python object, so it is never copied: a state is restored by replaying the events that first led
-to it. That also makes a node a function of its state's number, whatever its key leaves out.
+A state is restored from a shallow copy of the node, if that still has the state's key. A node may hold any Python
+object, so it may not: then the events that first led to the state are replayed.
 """
 
 import json
-import pickle
 import random
 import re
-from collections.abc import Callable, Hashable, Iterable, Sequence
-from contextlib import suppress
-from copy import deepcopy
+from collections.abc import Callable, Collection, Hashable, Sequence
+from copy import copy
 from enum import Enum
 from types import FunctionType, ModuleType, UnionType
 from typing import Any
@@ -22,34 +20,14 @@ from checker.teaching.loop_budget import refill
 from checker.teaching.unread_attributes import find_unread_attributes
 
 MAX_VIEW = 300
-_RESERVED = ("me", "nodes", "options", "disk")
+MAX_COPIES = 10_000
+"""How many of the newest states keep a copy of the node. The process has a limit on memory."""
+
+_CLUSTER_FIELDS = ("me", "nodes", "peers")
 
 
 class Unusable(Exception):
     """The solution cannot run as a node. The message is a predicate about the solution."""
-
-
-class _Keys(Serialiser):
-    """Names the solution's classes and functions, whose addresses change when its modules run again."""
-
-    def _refer_to(self, value: Any, queue: list[Any]) -> Any:
-        definition = type(value) if isinstance(value, Enum) else value
-        if isinstance(definition, type | FunctionType) and "<" not in definition.__qualname__:
-            return [
-                definition.__module__,
-                definition.__qualname__,
-                repr(value) if isinstance(value, Enum) else "",
-            ]
-        return super()._refer_to(value, queue)
-
-
-def _carry_over(disk: Any, reload: Callable[[], None]) -> Any:
-    """Run the modules again, and return the disk with instances of the new classes, which equal no old ones."""
-    data = None
-    with suppress(Exception):  # what cannot be pickled stays as it is
-        data = pickle.dumps(disk)
-    reload()
-    return disk if data is None else pickle.loads(data)  # noqa: S301 -- written just now
 
 
 def _format_field(value: Any) -> Any:
@@ -66,17 +44,17 @@ def _format_item(value: Any) -> str:
 
 
 class LabNodeHost:
-    """The states of one node. `load` runs the solution's modules afresh, and returns them, the main one first."""
+    """The states of one node. `modules` are the solution's, the main one first."""
 
     def __init__(
         self,
-        sources: Iterable[str],
-        load: Callable[[], Sequence[ModuleType]],
+        sources: Collection[str],
+        modules: Sequence[ModuleType],
         describe: Callable[[BaseException], str],
         names: LabNames,
         driver: type[Driver] = Driver,
     ) -> None:
-        self._load, self._describe, self._names, self._driver = load, describe, names, driver
+        self._modules, self._describe, self._names, self._driver = modules, describe, names, driver
         self._drivers: dict[type[Any], Driver] = {}
         self._boot: dict[str, Any] = {}  # the request that has booted `node`
         self._constants: dict[int, Any] = {}
@@ -84,12 +62,15 @@ class LabNodeHost:
         # The state and the request that first led to each state.
         self._origins: list[tuple[int | None, str]] = []
         self._views: list[Any] = []
+        self._copies: dict[int, tuple[Any, dict[str, Any]]] = {}  # each with its `_boot`
+        # Only a replay restores the generator, which a function may import where `uses_random` does not look.
+        self._keeps_copies = not any("random" in text for text in sources)
         self._steps: dict[tuple[int | None, str], dict[str, Any]] = {}
         self.node: Any = None
         self._current: int | None = None
         self._live: int | None = None  # the state that `node` is in
-        self._reload()
-        self._unread = find_unread_attributes(sources) - {*_RESERVED}
+        self._find_globals()
+        self._unread = find_unread_attributes(sources) - {*_CLUSTER_FIELDS}
 
     def answer(self, request: dict[str, Any]) -> dict[str, Any] | None:
         """Serve one request of the adapter protocol. Raises `Unusable` or MemoryError."""
@@ -129,10 +110,18 @@ class LabNodeHost:
             self._live = number
             self._origins.append((source, line))
             self._views.append(self.read_view())
+            if self._keeps_copies:
+                self._copies[number] = copy(self.node), self._boot
+                self._copies.pop(number - MAX_COPIES, None)
         answer = {"fingerprint": str(number), "snapshot": number, "view": self._views[number]}
         return self._steps.setdefault((source, line), {**answer, "sends": sends, "outputs": outputs})
 
     def _restore(self, state: int | None) -> None:
+        if state in self._copies:
+            node, self._boot = self._copies[state]
+            self.node, self._live, NODE_NAMES[:] = copy(node), None, self._boot.get("names", ())
+            if self._numbers.get(self._compute_key()) == state:
+                return
         lines = []
         while state is not None and state != self._live:
             state, line = self._origins[state]
@@ -148,61 +137,26 @@ class LabNodeHost:
             random.seed(request["me"])
             self._boot = request
             NODE_NAMES[:] = request.get("names", ())
-        cls = self._find_class() if request["type"] in ("boot", "restart") else type(self.node)
-        if issubclass(cls, BaseNode):
-            self._run_driver(cls, request, sends, outputs)
-        else:
-            self._run_legacy(request, sends, outputs)
-
-    def _find_class(self) -> type[Any]:
-        name = str(self._boot["options"].get("role")).capitalize()
-        cls = vars(self._modules[0]).get(name)
-        if not isinstance(cls, type) or not hasattr(cls, "send"):
-            raise Unusable(f"it has no class `{name}` that derives from `BaseNode`")
-        return cls
-
-    def _run_driver(
-        self, cls: type[BaseNode], request: dict[str, Any], sends: list[Any], outputs: list[Any]
-    ) -> None:
-        if cls not in self._drivers:
-            self._drivers[cls] = self._driver(cls, self._modules, self._names)
         if request["type"] in ("boot", "restart"):
+            driver = self._load_driver()
             key = self._serialise(self._list_globals())
             if isinstance(key, bytes) and key != self._first_globals:
                 raise Unusable("it changes a global or class variable, but a node keeps its state in fields")
-            crashed = self.node if request["type"] == "restart" else None
-            self.node = self._drivers[cls].create(self._boot, crashed)
-        self._drivers[cls].run(self.node, request, sends, outputs)
+            self.node = driver.create(self._boot, self.node if request["type"] == "restart" else None)
+        self._drivers[type(self.node)].run(self.node, request, sends, outputs)
 
-    def _run_legacy(self, request: dict[str, Any], sends: list[Any], outputs: list[Any]) -> None:
-        """Run a subclass of `specs.labs.node.Node`."""
-        if request["type"] == "boot":
-            options = deepcopy(request["options"])
-            self._create({"me": request["me"], "nodes": request["nodes"], "options": options, "disk": {}})
-        elif request["type"] == "restart":
-            self._create({name: getattr(self.node, name) for name in _RESERVED})
-        node = self.node
-        node._sends, node._outputs = sends, outputs
-        match request["type"]:
-            case "receive":
-                node.receive(request["sender"], request["message"])
-            case "timeout":
-                node.timeout(request["timer"])
-            case "request":
-                node.request(request["id"], request["operation"], request["value"])
-            case _:
-                node.start()
-        del node._sends, node._outputs
+    def _load_driver(self) -> Driver:
+        """Return the driver of the class that the node's role names."""
+        name = str(self._boot["options"].get("role")).capitalize()
+        cls = vars(self._modules[0]).get(name)
+        if not isinstance(cls, type) or not issubclass(cls, BaseNode):
+            raise Unusable(f"it has no class `{name}` that derives from `BaseNode`")
+        if cls not in self._drivers:
+            self._drivers[cls] = self._driver(cls, self._modules, self._names)
+        return self._drivers[cls]
 
-    def _create(self, attributes: dict[str, Any]) -> None:
-        """Begin as a new process would: with a new node, and with the global and class variables as they were."""
-        if self._serialise(self._list_globals()) != self._first_globals:
-            attributes["disk"] = _carry_over(attributes["disk"], self._reload)
-        self.node = self._find_class()()
-        vars(self.node).update(attributes)
-
-    def _reload(self) -> None:
-        self._modules = self._load()
+    def _find_globals(self) -> None:
+        """Find where the solution could keep state outside its nodes, and record what it holds at first."""
         self._scopes: list[Any] = [vars(module) for module in self._modules]
         names = {module.__name__ for module in self._modules}
         for value in [value for scope in self._scopes for value in scope.values()]:
@@ -235,7 +189,7 @@ class LabNodeHost:
         ]
 
     def _serialise(self, roots: list[Any]) -> Hashable:
-        keys = _Keys(self._statics, {}, self._constants)
+        keys = Serialiser(self._statics, {}, self._constants)
         key = keys.serialise(roots)
         return key if keys.opaque is None else object()
 
@@ -256,20 +210,12 @@ class LabNodeHost:
         return next((driver.format_message(data) for driver in self._drivers.values()), None)
 
     def _list_fields(self) -> dict[str, Any]:
-        hidden = ("me", "nodes", "peers") if isinstance(self.node, BaseNode) else _RESERVED[:3]
-        return {
-            name: x for name, x in vars(self.node).items() if name not in hidden and (name != "disk" or x)
-        }
+        return {name: value for name, value in vars(self.node).items() if name not in _CLUSTER_FIELDS}
 
     def _read_fields(self) -> dict[str, Any]:
         """Return the fields of the current state as texts. A list or a dict has one for each item."""
         self._restore(self._current)
         self._live, fields = self._current, self._list_fields()
-        if not isinstance(self.node, BaseNode) and isinstance(disk := fields.pop("disk", {}), dict):
-            # What is both an attribute and on the disk is shown once.
-            fields |= {
-                f"disk[{key!r}]": x for key, x in disk.items() if key not in fields or fields[key] != x
-            }
         shown = fields.keys() - self._unread - {TIMERS}
         return {name: _format_field(value) for name, value in fields.items() if name in shown}
 

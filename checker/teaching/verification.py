@@ -4,10 +4,11 @@ A mutant is also checked the ordinary way, as a subclass that runs in this proce
 """
 
 import ast
+import shlex
 import sys
 from collections.abc import Callable, Iterator
 from copy import deepcopy
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -36,6 +37,15 @@ _OPPOSITES: dict[type[ast.AST], type[ast.AST]] = {
     for first, second in (pair, pair[::-1])
 }  # fmt: skip
 _OPPOSITE_CALLS = {"all": "any", "any": "all", "min": "max", "max": "min"}
+
+_IDLE_NODE = """
+import json, sys
+print(json.dumps({"protocol": 1, "name": "idle", "network": "unordered"}), flush=True)
+for line in sys.stdin:
+    if not json.loads(line).get("quiet"):
+        print(json.dumps({"fingerprint": "", "snapshot": 0, "sends": [], "outputs": []}), flush=True)
+"""
+"""Ignores every event of the adapter protocol. A `BaseNode` would fail on a message that it has no handler for."""
 
 
 @frozen
@@ -95,8 +105,13 @@ def verify_exercise(exercise: Exercise) -> Iterator[Finding]:
 
 def _verify_idle(exercise: Exercise, folder: Path) -> Finding:
     """Grade a solution that does nothing. It is safe, so only a goal can fail it."""
-    file = folder / "idle.py"
-    file.write_text(_build_idle_source(exercise), encoding="utf-8")
+    if exercise.kind == "lab":
+        file = folder / "idle.sh"
+        file.write_text(f"#!/bin/sh\nexec {shlex.join([sys.executable, '-Ic', _IDLE_NODE])}\n", "utf-8")
+        file.chmod(0o755)
+    else:
+        file = folder / "idle.py"
+        file.write_text(_build_idle_source(exercise), encoding="utf-8")
     result = grade_path(exercise, file, DEFAULT_LIMITS)
     if passed := [f"“{check.name}”" for check in result.checks if check.passed]:
         goal = (
@@ -110,16 +125,7 @@ def _verify_idle(exercise: Exercise, folder: Path) -> Finding:
 
 
 def _build_idle_source(exercise: Exercise) -> str:
-    """Return nodes that ignore every event, or methods that refuse every step."""
-    if exercise.kind == "lab":
-        from checker.teaching.labs.checks import read_scenarios  # the static site lacks what labs import
-        from checker.teaching.labs.lab import SolutionNode, create_nodes
-
-        nodes = [node for scenario in read_scenarios(exercise) for node in create_nodes(scenario.lab)]
-        roles = {str(node.options().get("role")) for node in nodes if isinstance(node, SolutionNode)}
-        return "from specs.labs.node import Node\n" + "".join(
-            f"globals()[{role.capitalize()!r}] = Node\n" for role in sorted(roles)
-        )
+    """Return methods that refuse every step."""
     tree = ast.parse(build_source(exercise, exercise.solution))
     for node in ast.walk(tree):
         if isinstance(node, ast.FunctionDef) and node.name in exercise.methods:
@@ -130,18 +136,25 @@ def _build_idle_source(exercise: Exercise) -> str:
 
 def _verify_mutants(exercise: Exercise, folder: Path) -> Iterator[Finding]:
     solution = build_source(exercise, exercise.solution)
-    # Every property that the solution has counts, even one that the exercise's `properties` leave out.
-    sizes = [
-        (size.assignments, [prop.name for prop in result.properties if prop.holds])
-        for size in list_sizes(exercise)
-        for result in [_check_plainly(exercise, solution, folder, size.assignments, None)]
-    ]
+    visible = evolve(exercise, hidden_sizes=())
+
+    @cache
+    def list_properties(*assignments: str) -> list[str]:
+        """Every property that the solution has counts, even one that the exercise's `properties` leave out."""
+        result = _check_plainly(exercise, solution, folder, [*assignments], None)
+        return [prop.name for prop in result.properties if prop.holds]
+
     for count, (change, source) in enumerate(generate_mutants(exercise, solution), start=1):
-        grade = grade_source(exercise, source)
+        grade = grade_source(visible, source)  # most mutants fail here, and hidden sizes are larger
+        if grade.right and exercise.hidden_sizes:
+            grade = grade_source(exercise, source)
         if not grade.right:
             yield Finding(f"mutant {count}", True, f"{change}: {grade.feedback}")
             continue
-        violations = (_find_violation(exercise, source, folder, *size) for size in sizes)
+        violations = (
+            _find_violation(exercise, source, folder, size.assignments, list_properties(*size.assignments))
+            for size in list_sizes(exercise)
+        )
         violation = next(filter(None, violations), None)
         text = f"accepted, but {violation}" if violation else "accepted, and it violates no property"
         yield Finding(f"mutant {count}", violation is None, f"{change}: {text}")

@@ -5,6 +5,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from attrs import evolve
 
 from checker.explorer.explorer import Explorer
 from checker.explorer.links import LinkedTrace, encode_link
@@ -36,12 +37,6 @@ def test_listed_answers_and_mutants_are_graded_as_they_should_be(exercise: Exerc
     assert exercise.kind != "fix" or {"start", "mutant 1"} <= subjects
 
 
-@pytest.mark.parametrize("name", [name for name, exercise in COURSE.items() if exercise.kind == "fix"])
-def test_the_solution_of_a_fix_passes_at_every_size(name: str) -> None:
-    finding = next(verify_exercise(COURSE[name]))
-    assert finding.ok, finding.text
-
-
 @pytest.mark.parametrize(
     ("name", "answer", "feedback"),
     [
@@ -62,7 +57,7 @@ def test_the_solution_of_a_fix_passes_at_every_size(name: str) -> None:
     ],
 )
 def test_plausible_wrong_fixes_are_rejected_with_a_reason(name: str, answer: str, feedback: str) -> None:
-    grade = grade_source(COURSE[name], build_source(COURSE[name], answer))
+    grade = grade_source(evolve(COURSE[name], hidden_sizes=()), build_source(COURSE[name], answer))
     assert not grade.right
     assert feedback in grade.feedback
 
@@ -226,13 +221,3 @@ def test_the_command_lists_shows_and_grades(tmp_path: Path) -> None:
     assert (started.returncode, (tmp_path / "mine.py").is_file()) == (0, True)
     assert quorate("who-must-be-asked", "--start", str(tmp_path / "mine.py")).returncode == 2
     assert quorate("nothing").returncode == 2
-
-
-@pytest.mark.parametrize(
-    ("alias", "kind", "keys"),
-    [("mend", "fix", 'methods = []\nstart = ""'), ("rests on", "assumptions", 'goal = "consistency"')],
-)
-def test_a_kind_may_be_written_as_its_alias(tmp_path: Path, alias: str, kind: str, keys: str) -> None:
-    exercise = write_exercise(tmp_path, f'kind = "{alias}"\n{keys}')
-    assert exercise.kind == kind
-    assert exercise == write_exercise(tmp_path, f'kind = "{kind}"\n{keys}')

@@ -14,10 +14,9 @@ from typing import Any, NamedTuple
 
 from checker.engine.simulation.calm import MIN_AGE
 from checker.engine.simulation.scheduler import STORM, Message, Run
-from checker.lang.node_class import BaseNode
 from checker.teaching.lab_driver import Driver, InPlaceDriver, LabNames
 from checker.teaching.lab_node import LabNodeHost
-from checker.teaching.labs.lab import Lab, LabNode, SolutionNode, create_nodes, read_manifest
+from checker.teaching.labs.lab import Lab, LabNode, SolutionNode, read_manifest
 from checker.teaching.loop_budget import EndlessLoop
 from checker.tools.test.bounds import Stimulus, build_request
 from checker.tools.test.interface import Event, Receive, Restart, Timeout, freeze, thaw
@@ -124,24 +123,21 @@ class _Step(NamedTuple):
 
 
 class Simulator:
-    """The runs of one check. `load` runs the solution's modules afresh, and `on_step` renews the limit on time."""
+    """The runs of one check. `load` runs the solution's modules, and `on_step` renews the limit on time."""
 
     def __init__(
         self, lab: Lab, load: Callable[[], Sequence[ModuleType]], on_step: Callable[[], object]
     ) -> None:
         self.lab, self.on_step = lab, on_step
         classes, modules = [*lab.cluster().values()], load()
-        roles = [node.options().get("role") for node in create_nodes(lab) if isinstance(node, SolutionNode)]
-        written = [vars(modules[0]).get(str(role).capitalize()) for role in roles]
-        # Node classes keep no state in their modules. If the lab reads no message either, none needs to become JSON.
-        is_typed = all(isinstance(cls, type) and issubclass(cls, BaseNode) for cls in written)
-        is_direct = is_typed and all(
+        # Nodes keep no state in their modules, so they share them. If the lab reads no message, none becomes JSON.
+        is_direct = all(
             (cls.send, cls.receive) == (SolutionNode.send, SolutionNode.receive) for cls in classes
         )
         names = LabNames(lab.fired_timers, lab.grader_messages)
         driver = InPlaceDriver if is_direct else Driver
         self.hosts = [
-            LabNodeHost((), (lambda: modules) if is_typed else load, repr, names, driver) for _ in roles
+            LabNodeHost((), modules, repr, names, driver) for cls in classes if issubclass(cls, SolutionNode)
         ]
         self.is_direct = is_direct
         self.classes = [_bring_to_life(cls) for cls in classes]

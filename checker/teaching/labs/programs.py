@@ -139,7 +139,7 @@ class Program:
         return self._get_processes().read_fields(me, snapshot)
 
     def format_message(self, message: Any) -> str | None:
-        """Return a message as a solution with node classes prints it, and None for any other solution."""
+        """Return a message as a solution in Python prints it, and None if the solution has no class for it."""
         text = self._get_processes().format_message(message) if self.is_python else None
         return text if isinstance(text, str) and text.isprintable() else None
 

@@ -49,8 +49,17 @@ def test_a_mistake_of_form_is_reported_with_its_line(name, tmp_path):
     assert f"(mine.py, line {line})" in result.feedback
 
 
-def test_state_outside_the_fields_is_refused(tmp_path):
-    texts = "SERVER =", "SEEN = set()\nSERVER =", "self.text +=", "SEEN.add(sender); self.text +="
+@pytest.mark.parametrize(
+    ("definition", "statement"),
+    [
+        ("SEEN = set()", "SEEN.add(sender)"),
+        ("class Shared: seen = set()", "Shared.seen.add(sender)"),
+        ("see = (lambda seen: lambda node: seen.add(node))(set())", "see(sender)"),
+    ],
+    ids=["global", "class variable", "closure"],
+)
+def test_state_outside_the_fields_is_refused(definition, statement, tmp_path):
+    texts = "SERVER =", f"{definition}\nSERVER =", "self.text +=", f"{statement}; self.text +="
     result = grade("exactly-once", patch(CALLS, *texts).source, tmp_path, 0)
     assert (result.score, "keeps its state in fields" in result.feedback) == (0, True), result.feedback
 

@@ -1,80 +1,89 @@
-"""Exactly-once calls with sessions in dataclasses, a write-ahead log, and a resend on every third tick."""
+"""Exactly-once calls with sessions, a write-ahead log, and a resend on every third tick."""
 
-import logging
-from collections import defaultdict
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 
-from specs.labs.node import Node
+from quorate import BaseNode, Durable, NodeId, on_message, on_request, on_timer
 
-log = logging.getLogger(__name__)
-SERVER = 0
-RESEND_AFTER = 3
+
+@dataclass(frozen=True)
+class Append:
+    id: int
+    value: str
+
+
+@dataclass(frozen=True)
+class Get:
+    id: int
+
+
+@dataclass(frozen=True)
+class Result:
+    id: int
+    value: str
 
 
 @dataclass(frozen=True)
 class Call:
-    epoch: int
-    id: int
-    operation: str
-    value: str | None
-
-    @property
-    def stamp(self):
-        return self.epoch, self.id
+    stamp: tuple[int, int]
+    letter: str
 
 
-@dataclass
+@dataclass(frozen=True)
 class Session:
     stamp: tuple[int, int] = (0, 0)
     result: str = ""
 
 
-class Client(Node):
-    def start(self):
-        self.disk["epoch"] = self.disk.get("epoch", 0) + 1
-        self.call = None
-        self.ticks = 0
+class Client(BaseNode, replies=Result):
+    epoch: Durable[int] = 0
+    call: Call | None = None
+    ticks: int = 0
 
-    def request(self, id, operation, value):
-        self.call = Call(self.disk["epoch"], id, operation, value)
+    def start(self):
+        self.epoch += 1
+
+    @on_request
+    def begin(self, request: Append | Get):
+        self.call = Call((self.epoch, request.id), getattr(request, "value", ""))
+        self.set_timer("tick")
         self.transmit()
 
     def transmit(self):
         self.ticks = 0
-        self.send(SERVER, asdict(self.call))
+        self.send(NodeId(1), self.call)
 
-    def receive(self, sender, message):
-        if self.call is None or tuple(message["stamp"]) != self.call.stamp:
-            log.debug("stale reply %s", message)
-            return
-        self.reply(self.call.id, message["result"])
-        self.call = None
+    @on_message
+    def finish(self, session: Session):
+        if self.call is not None and session.stamp == self.call.stamp:
+            self.reply(Result(self.call.stamp[1], session.result))
+            self.call = None
+            self.cancel_timer("tick")
 
-    def timeout(self, timer):
-        if self.call is not None:
-            self.ticks += 1
-            if self.ticks == RESEND_AFTER:
-                log.warning("resending %s", self.call)
-                self.transmit()
+    @on_timer
+    def tick(self):
+        self.set_timer("tick")
+        self.ticks += 1
+        if self.ticks == 3:
+            self.transmit()
 
 
-class Server(Node):
+class Server(BaseNode):
+    wal: Durable[list[tuple[NodeId, Call]]] = []
+    text: str = ""
+    sessions: dict[NodeId, Session] = {}
+
     def start(self):
-        self.text = ""
-        self.sessions = defaultdict(lambda: Session())
-        for client, call in self.disk.setdefault("wal", []):
+        for client, call in self.wal:
             self.execute(client, call)
 
     def execute(self, client, call):
-        if call.operation == "append":
-            self.text += call.value
+        self.text += call.letter
         self.sessions[client] = Session(call.stamp, self.text)
 
-    def receive(self, sender, message):
-        call = Call(**message)
-        if call.stamp < self.sessions[sender].stamp:
-            return
-        if call.stamp > self.sessions[sender].stamp:
-            self.disk["wal"].append((sender, call))
+    @on_message
+    def serve(self, call: Call, sender: NodeId):
+        if call.stamp > self.sessions.get(sender, Session()).stamp:
+            self.wal.append((sender, call))
             self.execute(sender, call)
-        self.send(sender, {"stamp": call.stamp, "result": self.sessions[sender].result})
+        if call.stamp == self.sessions[sender].stamp:
+            self.send(sender, self.sessions[sender])

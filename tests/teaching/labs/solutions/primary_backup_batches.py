@@ -1,89 +1,107 @@
-"""Primary-backup that ships the suffix of an operation log in batches, and keeps callbacks for its replies."""
+"""Primary-backup that ships the suffix of an operation log in batches of two."""
 
-from collections import namedtuple
-from enum import Enum, auto
+from dataclasses import dataclass
+from typing import Literal
 
-from specs.labs.node import Node
-
-Op = namedtuple("Op", "client id operation value")
+from quorate import BaseNode, NodeId, on_message, on_timer
 
 
-class Role(Enum):
-    IDLE = auto()
-    PRIMARY = auto()
-    BACKUP = auto()
+@dataclass(frozen=True)
+class View:
+    view: int
+    primary: NodeId
+    backup: NodeId | None
 
 
-def results(ops):
-    """Yield each operation with the string after it."""
-    text = ""
-    for op in ops:
-        if op.operation == "append":
-            text += op.value
-        yield op, text
+@dataclass(frozen=True)
+class Ready:
+    view: int
 
 
-class Server(Node):
-    BATCH = 2
+@dataclass(frozen=True)
+class Request:
+    id: int
+    value: str | None
+
+
+@dataclass(frozen=True)
+class Reply:
+    id: int
+    value: str
+
+
+@dataclass(frozen=True)
+class Ship:
+    view: int
+    start: int
+    ops: list[tuple[NodeId, Request]]
+
+
+@dataclass(frozen=True)
+class Ack:
+    view: int
+    length: int
+
+
+class Server(BaseNode):
+    number: int = 0
+    role: Literal["idle", "primary", "backup"] = "idle"
+    backup: NodeId | None = None
+    service: NodeId | None = None
+    ops: list[tuple[NodeId, Request]] = []
+    acked: int | None = None  # how much of `ops` the backup of this view has
+    inherited: int = 0
+    waiting: set[int] = set()
 
     def start(self):
-        self.number = 0
-        self.role = Role.IDLE
-        self.backup = self.service = None
-        self.ops = []
-        self.acked = None  # how much of `ops` the backup of this view has
-        self.inherited = 0
-        self.waiting = {}
+        self.set_timer("tick")
 
-    def receive(self, sender, message):
-        getattr(self, "on_" + message["type"])(sender, message)
-
-    def timeout(self, timer):
-        if self.role is Role.PRIMARY:
+    @on_timer
+    def tick(self):
+        self.set_timer("tick")
+        if self.role == "primary":
             self.ship()
 
-    def on_view(self, sender, message):
+    @on_message
+    def enter(self, view: View, sender: NodeId):
         self.service = sender
-        if message["view"] > self.number:
-            self.number, self.backup = message["view"], message["backup"]
-            self.acked, self.waiting = None, {}
-            if message["primary"] == self.me:
-                self.role, self.inherited = Role.PRIMARY, len(self.ops)
+        if view.view > self.number:
+            self.number, self.backup = view.view, view.backup
+            self.acked, self.waiting = None, set()
+            if view.primary == self.me:
+                self.role, self.inherited = "primary", len(self.ops)
                 self.ship()
             else:
-                self.role = Role.BACKUP if self.backup == self.me else Role.IDLE
+                self.role = "backup" if self.backup == self.me else "idle"
                 self.ops = []
-        if self.role is Role.PRIMARY:
+        if self.role == "primary":
             self.announce()
 
-    def on_request(self, sender, message):
-        if self.role is not Role.PRIMARY:
+    @on_message
+    def serve(self, request: Request, sender: NodeId):
+        if self.role != "primary":
             return
-        op = Op(sender, message["id"], message["operation"], message["value"])
-        if op not in self.ops:
-            self.ops.append(op)
-
-        def answer():
-            self.send(sender, {"type": "reply", "id": op.id, "value": dict(results(self.ops))[op]})
-
-        self.waiting[self.ops.index(op) + 1] = answer
+        if (sender, request) not in self.ops:
+            self.ops.append((sender, request))
+        self.waiting.add(self.ops.index((sender, request)) + 1)
         self.ship()
         self.release()
 
-    def on_ship(self, sender, message):
-        if message["view"] != self.number or self.role is not Role.BACKUP:
+    @on_message
+    def store(self, batch: Ship, sender: NodeId):
+        if batch.view != self.number or self.role != "backup":
             return
-        for index, op in enumerate(message["ops"], message["start"]):
+        for index, op in enumerate(batch.ops, batch.start):
             if index == len(self.ops):
-                self.ops.append(Op(*op))
-        self.send(sender, {"type": "ack", "view": self.number, "length": len(self.ops)})
+                self.ops.append(op)
+        self.send(sender, Ack(self.number, len(self.ops)))
 
-    def on_ack(self, sender, message):
-        if message["view"] != self.number:
-            return
-        self.acked = max(self.acked or 0, message["length"])
-        self.announce()
-        self.release()
+    @on_message
+    def advance(self, ack: Ack):
+        if ack.view == self.number:
+            self.acked = max(self.acked or 0, ack.length)
+            self.announce()
+            self.release()
 
     def replicated(self, length):
         return self.backup is None or (self.acked is not None and self.acked >= length)
@@ -91,14 +109,17 @@ class Server(Node):
     def ship(self):
         if not self.replicated(len(self.ops)):
             start = self.acked or 0
-            batch = self.ops[start : start + self.BATCH]
-            self.send(self.backup, {"type": "ship", "view": self.number, "start": start, "ops": batch})
+            self.send(self.backup, Ship(self.number, start, self.ops[start : start + 2]))
 
     def announce(self):
         if self.replicated(self.inherited):
-            self.send(self.service, {"type": "ready", "view": self.number})
+            self.send(self.service, Ready(self.number))
+
+    def read(self, length):
+        return "".join(request.value or "" for _, request in self.ops[:length])
 
     def release(self):
-        for length in sorted(self.waiting):
-            if self.replicated(length):
-                self.waiting.pop(length)()
+        for length in filter(self.replicated, sorted(self.waiting)):
+            self.waiting.remove(length)
+            client, request = self.ops[length - 1]
+            self.send(client, Reply(request.id, self.read(length)))

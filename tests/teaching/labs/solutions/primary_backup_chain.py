@@ -1,60 +1,99 @@
 """A chain of two: the primary sends its whole state after each request, and the backup answers the clients."""
 
-from specs.labs.node import Node
+from dataclasses import dataclass
+
+from quorate import BaseNode, NodeId, on_message
 
 
-class Server(Node):
-    def start(self):
-        self.config, self.service = {"view": 0, "primary": None, "backup": None}, None
-        self.version, self.text, self.results = [0, 0], "", {}
+@dataclass(frozen=True)
+class View:
+    view: int
+    primary: NodeId
+    backup: NodeId | None
 
-    def receive(self, sender, message):
-        getattr(self, message["type"] + "_arrives")(sender, message)
 
-    def view_arrives(self, sender, message):
-        if message["view"] > self.config["view"]:
-            self.config, self.service = message, sender
-            if message["primary"] == self.me:
-                self.version = [message["view"], 0]
+@dataclass(frozen=True)
+class Ready:
+    view: int
+
+
+@dataclass(frozen=True)
+class Request:
+    id: int
+    value: str | None
+
+
+@dataclass(frozen=True)
+class Reply:
+    id: int
+    value: str
+
+
+@dataclass(frozen=True)
+class State:
+    version: tuple[int, int]
+    text: str
+    results: dict[NodeId, Reply]
+    client: NodeId | None
+
+
+@dataclass(frozen=True)
+class Copied:
+    view: int
+
+
+class Server(BaseNode):
+    number: int = 0
+    primary: NodeId | None = None
+    backup: NodeId | None = None
+    service: NodeId | None = None
+    version: tuple[int, int] = (0, 0)
+    text: str = ""
+    results: dict[NodeId, Reply] = {}
+
+    @on_message
+    def enter(self, view: View, sender: NodeId):
+        if view.view > self.number:
+            self.number, self.primary, self.backup = view.view, view.primary, view.backup
+            self.service = sender
+            if view.primary == self.me:
+                self.version = view.view, 0
         self.pass_on(None)
 
-    def request_arrives(self, client, message):
-        if self.config["primary"] == self.me:
-            if message["id"] > self.results.get(str(client), [0])[0]:
-                self.text += message["value"] or ""
-                self.results[str(client)] = [message["id"], self.text]
-                self.version = [self.version[0], self.version[1] + 1]
+    @on_message
+    def serve(self, request: Request, client: NodeId):
+        if self.primary == self.me:
+            if client not in self.results or request.id > self.results[client].id:
+                self.text += request.value or ""
+                self.results[client] = Reply(request.id, self.text)
+                self.version = self.version[0], self.version[1] + 1
             self.pass_on(client)
 
     def pass_on(self, client):
-        if self.config["primary"] != self.me:
+        if self.primary != self.me:
             return
-        if self.config["backup"] is None:
+        if self.backup is None:
             self.finish(client)
         else:
-            state = [self.version, self.text, self.results]
-            self.send(self.config["backup"], {"type": "state", "state": state, "client": client})
+            self.send(self.backup, State(self.version, self.text, self.results, client))
 
-    def state_arrives(self, sender, message):
-        version = message["state"][0]
-        if version[0] == self.config["view"]:
-            if version > self.version:
-                self.version, self.text, self.results = message["state"]
-            if message["client"] is None:
-                self.send(sender, {"type": "copied", "view": version[0]})
+    @on_message
+    def install(self, state: State, sender: NodeId):
+        if state.version[0] == self.number:
+            if state.version > self.version:
+                self.version, self.text, self.results = state.version, state.text, state.results
+            if state.client is None:
+                self.send(sender, Copied(state.version[0]))
             else:
-                self.finish(message["client"])
+                self.finish(state.client)
 
-    def copied_arrives(self, sender, message):
-        if message["view"] == self.config["view"]:
+    @on_message
+    def confirm(self, copied: Copied):
+        if copied.view == self.number:
             self.finish(None)
 
     def finish(self, client):
         if client is None:
-            self.send(self.service, {"type": "ready", "view": self.config["view"]})
+            self.send(self.service, Ready(self.number))
         else:
-            id, value = self.results[str(client)]
-            self.send(client, {"type": "reply", "id": id, "value": value})
-
-    def timeout(self, timer):
-        pass
+            self.send(client, self.results[client])

@@ -1,32 +1,74 @@
 """The primary sends its whole log, with many requests in flight. A backup learns of views only from those messages."""
 
-from specs.labs.node import Node
+from dataclasses import dataclass
+
+from quorate import BaseNode, NodeId, on_message
 
 
-class Server(Node):
-    def start(self):
-        self.view, self.leads, self.backup, self.service = 0, False, None, None
-        self.log, self.stamp, self.acked = [], (0, 0), -1
+@dataclass(frozen=True)
+class View:
+    view: int
+    primary: NodeId
+    backup: NodeId | None
 
-    def receive(self, sender, message):
+
+@dataclass(frozen=True)
+class Ready:
+    view: int
+
+
+@dataclass(frozen=True)
+class Request:
+    id: int
+    value: str | None
+
+
+@dataclass(frozen=True)
+class Reply:
+    id: int
+    value: str
+
+
+@dataclass(frozen=True)
+class Log:
+    view: int
+    log: list[tuple[NodeId, Request]]
+
+
+@dataclass(frozen=True)
+class Has:
+    view: int
+    length: int
+
+
+class Server(BaseNode):
+    number: int = 0
+    leads: bool = False
+    backup: NodeId | None = None
+    service: NodeId | None = None
+    log: list[tuple[NodeId, Request]] = []
+    stamp: tuple[int, int] = (0, 0)
+    acked: int = -1
+
+    @on_message
+    def receive(self, message: View | Request | Log | Has, sender: NodeId):
         match message:
-            case {"type": "view", "view": view} if view >= self.view and message["primary"] == self.me:
-                if view > self.view:
+            case View(view, primary, backup) if view >= self.number and primary == self.me:
+                if view > self.number:
                     self.acked = -1
-                self.view, self.leads, self.backup, self.service = view, True, message["backup"], sender
+                self.number, self.leads, self.backup, self.service = view, True, backup, sender
                 self.replicate()
-            case {"type": "request"} if self.leads:
-                entry = [sender, message["id"], message["value"] or ""]
-                if entry not in self.log:
-                    self.log.append(entry)
+            case Request() if self.leads:
+                if (sender, message) not in self.log:
+                    self.log.append((sender, message))
                 self.replicate()
-            case {"type": "log", "view": view, "log": log} if view >= self.view:
-                self.view, self.leads = view, False
+            case Log(view, log) if view >= self.number:
+                self.number, self.leads = view, False
                 if (view, len(log)) > self.stamp:
                     self.log, self.stamp = log, (view, len(log))
-                self.send(sender, {"type": "has", "view": view, "length": len(log)})
-            case {"type": "has", "view": view} if view == self.view:
-                self.acked = max(self.acked, message["length"])
+                self.send(sender, Has(view, len(log)))
+            case Has(view, length) if view == self.number:
+                self.acked = max(self.acked, length)
                 self.announce()
 
     def replicate(self):
@@ -35,13 +77,13 @@ class Server(Node):
         if self.acked == len(self.log):
             self.announce()
         else:
-            self.send(self.backup, {"type": "log", "view": self.view, "log": self.log})
+            self.send(self.backup, Log(self.number, self.log))
 
     def announce(self):
-        self.send(self.service, {"type": "ready", "view": self.view})
+        self.send(self.service, Ready(self.number))
         text, replies = "", {}
-        for client, id, letter in self.log[: self.acked]:
-            text += letter
-            replies[client] = max(replies.get(client, (0, "")), (id, text))
+        for client, request in self.log[: self.acked]:
+            text += request.value or ""
+            replies[client] = max(replies.get(client, (0, "")), (request.id, text))
         for client, (id, value) in replies.items():
-            self.send(client, {"type": "reply", "id": id, "value": value})
+            self.send(client, Reply(id, value))

@@ -1,44 +1,70 @@
-"""No roles: everything is on disk. Refusals are silent, candidates ask again, and even a leader may time out."""
+"""No roles: every field is durable. Refusals are silent, candidates ask again, and even a leader may time out."""
 
-from specs.labs.node import Node
+from dataclasses import dataclass
+
+from quorate import BaseNode, Constant, Durable, NodeId, on_message, on_timer
 
 
-class Server(Node):
+@dataclass(frozen=True)
+class RequestVote:
+    term: int
+    last_term: int
+    last_index: int
+
+
+@dataclass(frozen=True)
+class Vote:
+    term: int
+    granted: bool
+
+
+@dataclass(frozen=True)
+class Heartbeat:
+    term: int
+
+
+@dataclass(frozen=True)
+class HeartbeatReply:
+    term: int
+
+
+class Server(BaseNode):
+    last_term: Constant[int] = 0
+    last_index: Constant[int] = 0
+
+    term: Durable[int] = 0
+    choice: Durable[NodeId | None] = None
+    supporters: Durable[set[NodeId]] = set()
+
     def start(self):
-        if not self.disk:
-            self.enter(0)
+        self.set_timer("election")
+        self.set_timer("heartbeat")
 
-    def enter(self, term):
-        self.disk = {"term": term, "choice": None, "supporters": frozenset()}
+    @on_timer
+    def election(self):
+        self.set_timer("election")
+        self.term, self.choice, self.supporters = self.term + 1, self.me, {self.me}
+        self.heartbeat()
 
-    def post(self, to, kind, **fields):
-        self.send(to, dict(fields, type=kind, term=self.disk["term"]))
+    @on_timer
+    def heartbeat(self):
+        self.set_timer("heartbeat")
+        if self.is_majority(self.supporters):
+            self.broadcast(Heartbeat(self.term))
+        elif self.choice == self.me:
+            for peer in self.peers - self.supporters:
+                self.send(peer, RequestVote(self.term, self.last_term, self.last_index))
 
-    def timeout(self, timer):
-        if timer == "election":
-            self.enter(self.disk["term"] + 1)
-            self.disk["choice"] = self.me
-        if self.disk["choice"] != self.me:
-            return
-        has_won = len(self.disk["supporters"]) >= self.nodes // 2
-        for peer in set(range(self.nodes)) - {self.me}:
-            if has_won:
-                self.post(peer, "heartbeat", leader=self.me)
-            elif peer not in self.disk["supporters"]:
-                ends = {key: self.options[key] for key in ("last_term", "last_index")}
-                self.post(peer, "request_vote", **ends)
-
-    def receive(self, sender, message):
-        if message["term"] > self.disk["term"]:
-            self.enter(message["term"])
-        if message["type"] == "heartbeat":
-            self.post(sender, "heartbeat_reply")
-        elif message["term"] < self.disk["term"]:
-            return
-        elif message["type"] == "vote":
-            self.disk["supporters"] |= {sender}
-        elif message["type"] == "request_vote" and self.disk["choice"] in (None, sender):
-            theirs, ours = ((each["last_term"], each["last_index"]) for each in (message, self.options))
-            if theirs >= ours:
-                self.disk["choice"] = sender
-                self.post(sender, "vote", granted=True)
+    @on_message
+    def receive(self, m: RequestVote | Vote | Heartbeat | HeartbeatReply, sender: NodeId):
+        if m.term > self.term:
+            self.term, self.choice, self.supporters = m.term, None, set()
+        match m:
+            case Heartbeat():
+                self.send(sender, HeartbeatReply(self.term))
+            case Vote(self.term):
+                self.supporters.add(sender)
+            case RequestVote(self.term) if self.choice in (None, sender):
+                if (m.last_term, m.last_index) >= (self.last_term, self.last_index):
+                    self.choice = sender
+                    self.send(sender, Vote(self.term, True))

@@ -1,1 +1,0 @@
-"""What the solution of a lab imports. docs/course/labs.md has the statements."""
