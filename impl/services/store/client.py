@@ -19,6 +19,8 @@ from impl.http.names import MAX_IN_URL, name_too_long, quote_name
 from impl.services.store.json_values import condition_to_json, value_to_json
 from specs.store.operations import Condition, Fence
 
+CHANGED = "not done: the entry has changed"
+
 
 @define
 class Session:
@@ -65,10 +67,20 @@ class StoreClient(Client):
         """Write a key. The status is 412 if `revision` is given and does not match. With `lease_ms`, the key
         expires.
         """
-        query = "" if lease_ms is None else f"?lease_ms={lease_ms}"
-        return self.ask(
-            "PUT", f"/v1/kv/{quote_name(key)}{query}", content=value, headers=_revision_header(revision)
-        )
+        if lease_ms is None:
+            return self.ask(
+                "PUT", f"/v1/kv/{quote_name(key)}", content=value, headers=_revision_header(revision)
+            )
+        # Use a transaction: a service without leases lacks that route, and callers report the missing feature.
+        conditions = [] if revision is None else [Condition(key, revision)]
+        response = self.transact(conditions, {key: value}, lease_ms=lease_ms)
+        if response.status_code not in {200, 412}:
+            return response
+        body = response.json()
+        if response.is_success:
+            return httpx.Response(200, json={"revision": body["revision"]})
+        conflict = {"error": CHANGED, "revision": body["failed"][0]["revision"]}
+        return httpx.Response(412, json=conflict)
 
     def delete(self, key: str, revision: int | None = None) -> httpx.Response:
         """Delete a key. The status is 412 if `revision` is given and does not match."""
