@@ -21,6 +21,7 @@ from impl.cluster import local, settings
 from impl.cluster.creation import make
 from impl.services.bank.client import BankClient
 from impl.services.store.client import StoreClient
+from tests.impl.cluster_runs import run
 
 NODES = ("n1", "n2", "n3")
 
@@ -33,12 +34,6 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     local.start(folder, settings.read(folder), NODES)
     yield folder
     local.stop(folder, NODES)
-
-
-def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """Run a command, and return its exit code and output."""
-    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return result.exit_code, result.stdout + result.stderr
 
 
 def leader(folder: Path) -> str:

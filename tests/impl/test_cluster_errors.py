@@ -9,9 +9,7 @@ from threading import Thread
 
 import psutil
 import pytest
-from click.testing import CliRunner
 
-from checker.cli.app import group
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import LOCAL, make
@@ -19,12 +17,7 @@ from impl.cluster.files import PID
 from impl.cluster.settings import NodeSettings
 from impl.network.addresses import Address
 from impl.services.store.client import StoreClient
-
-
-def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """Run a command, and return its exit code and its output on one line."""
-    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return result.exit_code, " ".join((result.stdout + result.stderr).split())
+from tests.impl.cluster_runs import run_unwrapped as run
 
 
 @pytest.fixture(scope="module")

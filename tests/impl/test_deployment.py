@@ -10,6 +10,7 @@ import socket
 import subprocess
 import sys
 import sysconfig
+import time
 from pathlib import Path
 
 import psutil
@@ -17,15 +18,11 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
+from impl.cluster import local
 from impl.cluster.creation import make
+from tests.impl.cluster_runs import run
 
 ROOT = Path(__file__).parents[2]
-
-
-def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """Run a command, and return its exit code and output."""
-    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return result.exit_code, result.stdout + result.stderr
 
 
 @pytest.mark.external
@@ -119,6 +116,11 @@ def test_the_image_builds_and_runs_a_node(tmp_path: Path) -> None:
     (entry_point,), (health,) = (map(json.loads, read_instructions(name)) for name in ("ENTRYPOINT", "CMD"))
     with subprocess.Popen([*quorate, *entry_point[1:], "n1"], env=environment, cwd=image) as node:
         try:
+            while not local.listens(
+                Path(variables["QUORATE_CLUSTER"]), "n1"
+            ):  # a health check costs a process
+                assert node.poll() is None
+                time.sleep(0.05)
             while call(*health[1:]).returncode != 0:
                 assert node.poll() is None
             assert str(packages) in " ".join(psutil.Process(node.pid).cmdline())

@@ -7,9 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from click.testing import CliRunner
 
-from checker.cli.app import group
 from checker.cli.simulate_cluster import load_target
 from impl.cluster import local, settings
 from impl.cluster.creation import make
@@ -21,7 +19,7 @@ from impl.services.store.client import StoreClient
 from impl.simulation.faults import Faults
 from impl.simulation.lost_disks import SimulatedGuard
 from impl.simulation.schedules import play, schedule
-from tests.impl.cluster_runs import find_violation
+from tests.impl.cluster_runs import find_violation, run
 
 NODES = ("n1", "n2", "n3")
 LOST = Faults(lost_disks=1)
@@ -56,12 +54,6 @@ def test_only_the_failure_detector_tolerates_disk_loss() -> None:
     configs = {service: NodeConfig("n1", NODES, {}, Timing(), "") for service in SERVICES}
     forget = [service for service, config in configs.items() if assemble(service, config).tolerates_disk_loss]
     assert forget == ["failure-detector"]
-
-
-def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """Run a command, and return its exit code and output."""
-    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return result.exit_code, result.stdout + result.stderr
 
 
 @pytest.fixture

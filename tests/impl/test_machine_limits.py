@@ -13,18 +13,11 @@ from typing import Any
 
 import pytest
 from attrs import evolve
-from click.testing import CliRunner
 
-from checker.cli.app import group
 from impl.cluster import local, ports, settings
 from impl.cluster.creation import make
 from impl.storage.disk import DiskError, SQLiteDisk
-
-
-def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """Run a command, and return its exit code and its output on one line."""
-    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return result.exit_code, " ".join((result.stdout + result.stderr).split())
+from tests.impl.cluster_runs import run_unwrapped as run
 
 
 def make_failing(number: int) -> Callable[..., Any]:

@@ -5,19 +5,12 @@ from pathlib import Path
 
 import pytest
 from attrs import evolve
-from click.testing import CliRunner
 
-from checker.cli.app import group
 from impl.cluster import local, settings
 from impl.cluster.creation import free_ports, make
 from impl.cluster.settings import NodeSettings
 from impl.network.addresses import Address
-
-
-def run(*arguments: str, cluster: Path) -> tuple[int, str]:
-    """Run a command, and return its exit code and its output on one line."""
-    result = CliRunner().invoke(group, [*arguments, "--cluster", str(cluster)], prog_name="quorate")
-    return result.exit_code, " ".join((result.stdout + result.stderr).split())
+from tests.impl.cluster_runs import run_unwrapped as run
 
 
 def test_nodes_may_have_ipv6_addresses(tmp_path: Path) -> None:

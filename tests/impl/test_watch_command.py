@@ -2,7 +2,7 @@
 
 from impl.cluster.creation import make
 from impl.services.store.client import StoreClient
-from tests.impl.test_deployment import run
+from tests.impl.cluster_runs import run
 
 
 def test_a_watch_without_an_answer_names_its_revision(tmp_path, monkeypatch):
