@@ -69,6 +69,7 @@ class Host:
         """
         self._deferrable_timers = deferrable_timers
         self._send = send
+        self.outdated_peers: Collection[str] = ()  # connected, and of a lower `greetings.LEVEL`
         self._journal = journal
         self.node = node
         node.keeps_states = not isinstance(journal, NullJournal)  # a journal reads the state after each step

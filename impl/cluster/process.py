@@ -168,7 +168,8 @@ async def open_links(
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
     links = Links(label, peers, security, parts.codec, parts.message, host, log, guard)
     links.is_ordered, links.on_disconnect = parts.schema is not None, host.note_peer_lost
-    links.is_redundant = parts.is_redundant
+    links.is_redundant, links.downgrade = parts.is_redundant, parts.downgrade
+    host.outdated_peers = links.outdated
     if isinstance(guard, SchemaGuard):
         links.translate = guard.translate
     with explain_bind_errors(name, "peers", address):

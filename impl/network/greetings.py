@@ -11,8 +11,11 @@ from impl.network.frames import FrameType, header
 
 VERSION = 1.0
 """The version of the wire format. Nodes with different versions refuse each other. Only 0.1.0 sends an integer."""
-LEVEL = 3
-"""Counts the additions to the messages, and is a field of the introduction. A peer with a lower level is refused."""
+LEVEL, MIN_LEVEL = 3, 2
+"""The level counts the additions to the messages, and is a field of the introduction.
+
+Versions 0.2.0 to 0.4.0 have level 2, and level 3 adds writes that keep the expiry of a key.
+"""
 MAX_GREETING = 1024
 REMOVED = b"removed"
 """Sent instead of an introduction to tell a node that it was removed from the cluster."""
@@ -65,17 +68,14 @@ def with_level(introduction: bytes) -> bytes:
     return packed
 
 
-def check_level(name: str, introduction: bytes) -> None:
-    """Check that the node that sent an introduction can decode all messages of this version.
-
-    Raises:
-        Malformed: if not.
-    """
+def read_level(name: str, introduction: bytes) -> int:
+    """Return the level of the node that sent an introduction. Raises Malformed if it is below `MIN_LEVEL`."""
     fields = unpack_plain(introduction)
     if not isinstance(fields, dict):
         raise Malformed("an introduction expected")
-    if not isinstance(level := fields.get("level"), int) or level < LEVEL:
+    if not isinstance(level := fields.get("level"), int) or level < MIN_LEVEL:
         raise _too_old(name)
+    return level
 
 
 def _too_old(name: str) -> Malformed:

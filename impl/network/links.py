@@ -32,11 +32,12 @@ from impl.network.addresses import Address
 from impl.network.frames import FrameReader, FrameWriter
 from impl.network.greetings import (
     FAREWELL,
+    LEVEL,
     MAX_GREETING,
     REMOVED,
     Greeting,
-    check_level,
     greeting,
+    read_level,
     with_level,
 )
 from impl.network.listener import Listener, ReceiveLoop
@@ -84,6 +85,8 @@ class Links:
         self._outbox = Outbox(codec, framed, log)
         self._log = log
         self._guard = guard
+        self.outdated: set[str] = set()  # the peers that this node can send to, and that have a lower level
+        self.downgrade: Callable[[Any], Any] = lambda message: message  # adapts a message to them
         self._frame_writers: dict[str, FrameWriter] = {}
         self._listener = Listener(security, self._greet, self.traffic, log)
         self._tasks: set[asyncio.Task[None]] = set()
@@ -162,6 +165,8 @@ class Links:
         The message is dropped if there is no connection, the buffer is full, it is still being encoded, or
         with `is_ordered` it would overtake a large message.
         """
+        if to in self.outdated:
+            message = self.downgrade(message)
         frame_writer = self._frame_writers.get(to)
         if (
             frame_writer is not None
@@ -201,6 +206,8 @@ class Links:
                 self.removed.set()
                 raise Refused(REMOVED_REASON)
             await self._answer_introduction(frame_writer, name, introduction)
+            if read_level(name, introduction) < LEVEL:
+                self.outdated.add(name)
             self._frame_writers[name] = frame_writer
             await self._wait_closed(name, reader)
         except Malformed:
@@ -209,6 +216,7 @@ class Links:
         finally:
             if self._frame_writers.pop(name, None):
                 self.on_disconnect()
+            self.outdated.discard(name)
             writer.transport.abort()
 
     async def _answer_introduction(self, frame_writer: FrameWriter, name: str, introduction: bytes) -> None:
@@ -243,7 +251,7 @@ class Links:
 
     async def _meet(self, name: str, introduction: bytes) -> None:
         """Check a peer's introduction, and if it contains anything new, send an updated introduction to all peers."""
-        check_level(name, introduction)
+        read_level(name, introduction)
         if await self._guard.meet(name, introduction):
             for frame_writer in self._frame_writers.values():
                 self._introduce(frame_writer)

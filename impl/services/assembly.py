@@ -82,6 +82,7 @@ class Assembly:
     heartbeat: Any = None  # the heartbeat timer; heartbeats are also sent during a disk write
     journal_codec: Codec | None = None  # codec for journals, if different from `codec`
     digest_codec: Codec | None = None  # codec for state digests, if different from `codec`
+    downgrade: Callable[[Any], Any] = lambda message: message  # for a peer of a lower `greetings.LEVEL`
     leave: Callable[[Host], Coroutine[Any, Any, None]] | None = None  # shutdown hook
     tolerates_disk_loss: bool = False  # True if no state must be durable, so a node may lose its disk
     runs: type[Any] | None = None  # the most general protocol supported, if not the default

@@ -16,7 +16,7 @@ from impl.cluster.introductions import Introductions
 from impl.network import messages as inbox
 from impl.network.addresses import Address
 from impl.network.frames import MAX_FRAME, FrameType, header
-from impl.network.greetings import LEVEL, MAX_GREETING, greeting, with_level
+from impl.network.greetings import MAX_GREETING, MIN_LEVEL, greeting, with_level
 from impl.network.links import Links
 from impl.network.peers import TRUSTING
 from impl.network.tls import Security
@@ -162,7 +162,7 @@ def test_the_handshake_is_that_of_the_last_release() -> None:
     assert with_level(b"\x80") == b"\x81\xa5level\x03"
 
 
-@pytest.mark.parametrize("introduction", [{}, {"level": LEVEL - 1}])
+@pytest.mark.parametrize("introduction", [{}, {"level": MIN_LEVEL - 1}])
 def test_a_node_that_is_too_old_is_refused_in_both_directions(introduction: dict[str, int]) -> None:
     """It could not decode every message, or would apply some entries differently."""
 

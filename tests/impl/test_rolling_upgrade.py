@@ -88,6 +88,10 @@ def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path) 
                 wait_for_answers(clients)
                 cluster.stop(name)
                 cluster.start(name, released=back)
+                if name == "n1":  # a majority needs a node of each version, so they must talk to each other
+                    cluster.stop("n3")
+                    wait_for_answers(clients)
+                    cluster.start("n3", released=True)
             wait_for_answers(clients)
         finally:
             clients.stop()

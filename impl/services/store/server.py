@@ -10,6 +10,7 @@ from checker.lang import Timeout
 from impl.calls import Caller, Pending, Refused, submit
 from impl.host import Busy, Host
 from impl.node import Input
+from impl.services.store.kept_leases import downgrade_operation
 from impl.services.store.leadership import MonitoredService
 from impl.services.store.lease_timer import LeaseTimer, read_clock
 from impl.services.store.protocol import encode_command
@@ -76,6 +77,7 @@ class StoreNode:
             pending = Pending(self.leader)
             self.read(pending)
             return perform(await pending.future, operation)[1]
+        operation = downgrade_operation(operation, self.service.applied.state.ends, self.host.outdated_peers)
         pending = Pending(self.leader)
         self.write(operation, pending, session, serial)
         answer: op.Answer = await pending.future

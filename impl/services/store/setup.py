@@ -12,6 +12,7 @@ from impl.services.store import http
 from impl.services.store.commit_guard import CommitGuard
 from impl.services.store.digests import DIGEST, OMITTED
 from impl.services.store.export_route import ExportRoute
+from impl.services.store.kept_leases import withhold_kept_leases
 from impl.services.store.leadership import Leadership, MonitoredService
 from impl.services.store.listing_route import Listings
 from impl.services.store.membership_route import Membership
@@ -74,6 +75,7 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
         deferrable_timers={Timer.ELECTION},
         heartbeat=Timer.HEARTBEAT,
         application=app,
+        downgrade=withhold_kept_leases,
         leave=prepare_shutdown,
         runs=SnapshotServer,
         roster=roster,
