@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -14,8 +13,10 @@ from urllib.parse import unquote, urlencode, urlsplit
 
 import pytest
 
+from checker.explorer import site
+from checker.library.discovery import find
 from checker.library.public_names import SOURCES
-from tests.explorer.conftest import chromium, site  # noqa: F401  # a fixture
+from tests.explorer.conftest import chromium  # noqa: F401  # a fixture
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -56,10 +57,13 @@ def run_python(*arguments: str | Path, **env: str) -> subprocess.CompletedProces
     )
 
 
-def build_book(folder: Path, *options: str) -> Path:
-    build = run_python("-m", "docs.book", folder, *options)
-    assert (build.returncode, build.stderr) == (0, "")
-    return folder
+def write_site_of_one_spec(folder: Path, name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Recording the whole library would take a minute."""
+    monkeypatch.setattr(site, "library", lambda: ([], []))
+    monkeypatch.setattr(site, "load_featured", dict)
+    builder = site.Site(folder, None)
+    builder.add_spec(name, find(name))
+    builder.write()
 
 
 @contextmanager
@@ -145,11 +149,13 @@ def check_reading(book: Path, browser: Any) -> None:
 
 @pytest.mark.external
 @pytest.mark.parametrize("text_only", [False, True], ids=["whole", "text only"])
-def test_the_book_is_read_and_searched_without_a_network(text_only, tmp_path, chromium, request):  # noqa: F811
+def test_the_book_is_read_and_searched_without_a_network(text_only, tmp_path, chromium, monkeypatch):  # noqa: F811
     """One test, since each shard that had a part of it would build the book again."""
-    build_book(tmp_path, *["--text-only"] * text_only)
+    command = ["tests.docs.light_book", "--text-only"] if text_only else ["docs.book"]
+    build = run_python("-m", *command, tmp_path)
+    assert (build.returncode, build.stderr) == (0, "")
     if text_only:
-        shutil.copytree(request.getfixturevalue("site"), tmp_path / "explorer")
+        write_site_of_one_spec(tmp_path / "explorer", "pessimistic-lock-without-fencing", monkeypatch)
     check_reading(tmp_path, chromium)
     with open_offline(chromium) as page:
         page.goto((tmp_path / "docs/course/locks.html").as_uri())

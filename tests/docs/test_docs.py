@@ -20,6 +20,7 @@ from pathlib import Path
 
 import click
 import pytest
+from click.testing import CliRunner
 
 from checker.cli.app import group as quorate
 
@@ -87,8 +88,7 @@ def running(tmp_path: Path) -> Iterator[None]:
     """Stops the clusters that a page has started, if it did not come to its end."""
     yield
     for settings in tmp_path.rglob("cluster.toml"):
-        command = [sys.executable, "-m", "checker", "cluster", "stop", "--cluster", str(settings.parent)]
-        subprocess.run(command, cwd=tmp_path, capture_output=True)
+        CliRunner().invoke(quorate, ["cluster", "stop", "--cluster", str(settings.parent)])
 
 
 @pytest.mark.external

@@ -27,13 +27,7 @@ def build_example_site(folder):
 
 @pytest.fixture(scope="session")
 def site(tmp_path_factory):
-    """The book's tests import this fixture, which makes it run a second time."""
-    folder = tmp_path_factory.getbasetemp() / "lecturer"
-    if not (folder / "complete").exists():
-        folder.mkdir()
-        build_example_site(folder)
-        (folder / "complete").touch()
-    return folder / "site"
+    return build_example_site(tmp_path_factory.mktemp("lecturer"))
 
 
 @pytest.fixture

@@ -9,11 +9,14 @@ from checker.lang.errors import CallError
 from checker.library.discovery import library
 from tests.explorer.walks import LETTERS, make_explorer, offered_steps, possible, step, walk
 
+LENGTHS = {LETTERS: 20} | {entry.id: 5 if entry.variant_of else 20 for entry in library()[0]}
+"""A variant inherits nearly all steps from a protocol that takes a long walk."""
 
-@pytest.mark.parametrize("spec", [LETTERS, *(entry.id for entry in library()[0])])
+
+@pytest.mark.parametrize("spec", LENGTHS)
 def test_every_spec_can_be_played_and_its_link_gives_the_same_trace(spec: str) -> None:
     """The link is opened in a new explorer, which has no other information."""
-    view = walk(make_explorer(spec), 20)
+    view = walk(make_explorer(spec), LENGTHS[spec])
     again = make_explorer(spec).look({"run": view["run"]})
     assert again == view
     assert again["parted"] is None
