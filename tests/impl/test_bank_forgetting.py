@@ -113,6 +113,34 @@ def test_an_old_transfer_is_not_mistaken_for_a_new_one(by: Commitment) -> None:
 
 
 @PROTOCOLS
+def test_nothing_is_forgotten_while_a_bank_is_down(by: Commitment) -> None:
+    """That bank cannot acknowledge the outcomes. The others forget them once it is back."""
+    banks = forgetful(cluster(by=by))
+    banks.hosts[RM(3)].crash(written=True, lasts=1000)
+    for milliseconds in range(20):
+        assert transfer(banks, milliseconds, by).told == [Outcome.ABORT]
+    assert min(count_transactions(banks)[:2]) >= 20
+    banks.scheduler.run(1001)
+    make_forgetful(banks.hosts[RM(3)].parts)
+    for milliseconds in range(20, 40):
+        assert transfer(banks, milliseconds, by).told == [Outcome.COMMIT]
+    assert max(count_transactions(banks)) <= KEPT + STEP + 3
+
+
+def test_numbers_without_a_date_are_kept_forever() -> None:
+    """Released versions guarantee this."""
+    banks = forgetful(cluster())
+    name = Transfer("cash@n1", "ann@n2", 7).transaction_name("1f")
+    for _ in range(2):
+        customer = Learner()
+        banks.hosts[RM(1)].enqueue(Input(name, Request(name), customer))
+        banks.scheduler.run(banks.scheduler.now + 1)
+        assert customer.told == [Outcome.COMMIT]
+        for milliseconds in range(20):
+            transfer(banks, milliseconds, TWO)
+    assert balances(banks) == {"cash@n1": -27, "ann@n2": 27}
+
+
 class Dated(Customer):
     """A customer whose numbers have dates, in the order of its transfers."""
 
