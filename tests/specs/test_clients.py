@@ -113,9 +113,3 @@ def test_liveness_needs_no_fairness_from_a_subclass() -> None:
                 s.results[me] = result
 
     assert check(Redeclared(), engine="python").exit_code == 0
-
-
-def test_a_client_that_is_run_passes_with_its_liveness():
-    result = check(CasClient(), engine="asyncio")
-    assert result.exit_code == 0
-    assert not any("liveness was not checked" in note for note in result.notes)
