@@ -99,6 +99,12 @@ def run(*arguments):
     assert result.exit_code == 0, result.output
 
 
+def start(name):
+    """Start a reference from its file. The run on its page covers the simulation that `--unchecked` skips."""
+    run("cluster", "init", "--unchecked", "--service", FILES[name])
+    run("cluster", "start")
+
+
 def wait_for(find):
     deadline = time.monotonic() + 120
     while not (result := find()):
@@ -138,8 +144,7 @@ def read(cluster, node):
     ],
 )
 def test_a_log_keeps_every_acknowledged_write(cluster, name, log, count, index, first):
-    run("cluster", "init", "--service", FILES[name])
-    run("cluster", "start")
+    start(name)
     written = {}
     for number, victims in enumerate([("n1",), ("n2",), NODES, ()]):
         up = NODES if victims == NODES else [node for node in NODES if node not in victims]
@@ -158,8 +163,7 @@ def test_a_log_keeps_every_acknowledged_write(cluster, name, log, count, index, 
 
 def test_a_reply_is_the_answer_although_an_earlier_request_got_none(cluster):
     """The register has no request ids. Its consistency model says that a reply answers the latest request."""
-    run("cluster", "init", "--service", FILES["quorum_register"])
-    run("cluster", "start")
+    start("quorum_register")
     run("cluster", "stop", "--kill", "n2", "n3")
     result = CliRunner().invoke(group, ["cluster", "request", "--node", "n1", "Write(1)"])
     assert "accepted, no reply" in result.output
@@ -173,8 +177,7 @@ def test_two_phase_commit_keeps_every_decision(cluster):
         (state,) = read(cluster, node).values()
         return dict(map(tuple, state["decisions"]))
 
-    run("cluster", "init", "--service", FILES["two_phase_commit"])
-    run("cluster", "start")
+    start("two_phase_commit")
     replies = [wait_for(lambda: (reply := submit(cluster, "Begin()", ["n1"]))["commit"] and reply)]
     run("cluster", "stop", "--kill", "n3")
     replies.append(submit(cluster, "Begin()", ["n1"]))

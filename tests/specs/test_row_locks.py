@@ -100,9 +100,15 @@ class ClaimsJobs(Model[Jobs]):
     ids=repr,
 )
 def test_read_committed_needs_a_lock_to_read_and_then_write(model, violated):
-    declaration = declare(model)
-    assert [violation.name for violation in check(declaration, engine="python").violated] == violated
-    assert describe_service_limits(declaration) == []
+    """Both engines run the table's own code. Lowering it takes seconds, so only the lost update is lowered."""
+    if "no_update_is_lost" in violated:
+        result = check(declaration := declare(model), engine="python")
+        assert describe_service_limits(declaration) == []
+    else:
+        result = check(model, engine="asyncio")
+        assert "no row locks" not in str(result.notes)
+    assert [violation.name for violation in result.violated] == violated
+    assert result.holds == (not violated)
 
 
 @pytest.mark.parametrize(("skip_locked", "claimed"), [(True, [0, 1]), (False, [0, 0])])

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from typing import Any
+from unittest.mock import patch
 
 import attrs
 import immutables
@@ -10,13 +11,25 @@ import pytest
 from checker.api import check_model as check
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
+from checker.frontend import probe
+from checker.lang import frozen
 from checker.library.discovery import find
 from impl.services.store import protocol
 from specs.store import machine, tables, world
 from specs.store import operations as op
 from specs.store.keys import StoreTransactions
-from specs.store.locks import LOCK, StoreLocks
+from specs.store.locks import LOCK, Acquire, Request, State, StoreLocks, Write
 from specs.store.machine import Machine
+from specs.store.world import Timing, Word
+
+
+def is_violated(model: Any, name: str) -> bool:
+    """Search in Python, where a wrong first guess of a type costs less than the probe."""
+    with patch.object(probe, "CALLS", 50):
+        return any(
+            prop.name == name
+            for prop in check(model, engine="python", properties=[name], deadlock=False).violated
+        )
 
 
 def test_an_image_has_every_field() -> None:
@@ -61,7 +74,16 @@ def test_a_bug_in_the_lock_rule_reaches_both_the_store_and_the_model(monkeypatch
     for owner in ("ann", "bob"):
         state, answer = protocol.apply(state, protocol.encode_command(op.Acquire("a", owner, 9), 0, 0))
         assert isinstance(answer, op.Granted)
-    assert check(StoreLocks(), engine="python", properties=["one_unexpired_holder"]).violated
+    assert is_violated(StoreLocks(writes=1, max_ms=0), "one_unexpired_holder")
+
+
+@frozen
+class OneHolder(StoreLocks):
+    """The behaviours of `StoreLocks` in which one client takes a short lease, and then only writes."""
+
+    def send(self, s: State, request: Request, timing: Timing) -> State | None:
+        is_needed = isinstance(request, Write) if s.tokens else request == Acquire(Word.ANN, 1)
+        return super().send(s, request, timing) if is_needed and timing is Timing.SAME_TIME else None
 
 
 Fences = tuple[op.Fence, ...]
@@ -86,7 +108,7 @@ def test_a_partly_checked_fenced_transaction_is_found(
 ) -> None:
     transact = Machine.transact
     monkeypatch.setattr(Machine, "transact", lambda self, state, *rest: transact(self, state, *weaken(*rest)))
-    assert check(StoreLocks(), engine="python", properties=["only_the_holder_writes"]).violated
+    assert is_violated(OneHolder(writes=2, max_ms=0), "only_the_holder_writes")
 
 
 @pytest.mark.parametrize("ignored", ["revision", "value"])
@@ -98,6 +120,4 @@ def test_a_partly_checked_condition_is_found(ignored: str, monkeypatch: pytest.M
         return holds(state, attrs.evolve(condition, **change) if has_both else condition)
 
     monkeypatch.setattr(machine, "holds", holds_partly)
-    assert check(
-        StoreTransactions(), engine="python", properties=["replies_match_sequential_semantics"]
-    ).violated
+    assert is_violated(StoreTransactions(writes=2), "replies_match_sequential_semantics")

@@ -190,7 +190,8 @@ HARMLESS = {
 @pytest.mark.parametrize("name", REPORTED)
 def test_an_unexplored_difference_is_a_warning(name, define, tmp_path):
     body, top, text = REPORTED[name]
-    result = run(tmp_path, body, top=f"{TOP}\n{top}", nodes=2, define=define)
+    nodes = 2 if "import" in text else 1  # what is fixed on import differs only between processes
+    result = run(tmp_path, body, top=f"{TOP}\n{top}", nodes=nodes, define=define)
     assert any(text in warning and (warning.at or text == "sampled") for warning in result.warnings), (
         result.warnings
     )
@@ -228,17 +229,18 @@ def test_polling_still_closes_a_cycle_inside_a_hook(tmp_path):
 
 
 FINITE = {
-    "for": "for _ in range(20):\n    s.db.get()",
-    "attempts": "for _ in range(20):\n    if s.db.get():\n        break\n    time.sleep(1)",
-    "search": "for key in [*range(20)][::-1]:\n    if s.other.put(key):\n        break",
-    "counter": "n = 0\nwhile n < 20:\n    n += 1\n    s.db.get()",
-    "comprehension": "[s.db.get() for _ in range(20)]",
-    "around a retry": "def get():\n    while True:\n        return s.db.get()\nfor _ in range(20):\n    get()",
+    "for": "for _ in range(8):\n    s.db.get()",
+    "attempts": "for _ in range(8):\n    if s.db.get():\n        break\n    time.sleep(1)",
+    "search": "for key in [*range(8)][::-1]:\n    if s.other.put(key):\n        break",
+    "counter": "n = 0\nwhile n < 8:\n    n += 1\n    s.db.get()",
+    "comprehension": "[s.db.get() for _ in range(8)]",
+    "around a retry": "def get():\n    while True:\n        return s.db.get()\nfor _ in range(8):\n    get()",
 }
 
 
 @pytest.mark.parametrize("name", FINITE)
 def test_a_finite_loop_needs_no_wider_search(name, tmp_path, monkeypatch):
+    """The first level cuts other loops off after four iterations."""
     monkeypatch.setattr(widening, "CAP_LEVELS", range(1))
     assert violated_names(run_blocking(tmp_path, f"{FINITE[name]}\ns.n = 1", members=always("s.n == 0"))) == [
         "goal"

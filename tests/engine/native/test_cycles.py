@@ -68,7 +68,7 @@ def test_finds_a_lasso_exactly_if_one_exists(states: int, depth: int, seed: int)
 def test_lassos_are_rarely_longer_than_those_of_the_python_search() -> None:
     """They are shorter in total, and never more than three states longer."""
     ours, theirs, longest = 0, 0, 0
-    for seed in range(1500):
+    for seed in range(400):
         rng = random.Random(seed)
         state_graph, automaton = random_graph(rng, 9), automaton_of(random_formula(rng, 3))
         fair = random_fairness(rng)

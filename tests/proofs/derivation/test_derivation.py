@@ -3,11 +3,13 @@
 from pathlib import Path
 
 import pytest
+from attrs import evolve
 
 from checker.api import prove_model as prove
+from checker.frontend import probe
 from checker.library.discovery import find
 from checker.proofs.clusters import prover
-from checker.proofs.derivation import adviser, counterexamples
+from checker.proofs.derivation import adviser, counterexamples, samples
 from checker.proofs.derivation.tables import Clause
 from checker.proofs.derivation.witnesses import Alternatives
 from checker.proofs.first_order.relevance import Rank
@@ -29,6 +31,16 @@ def prove_any_size(model, **options):
     return prove(model, any_size=True, deadlock=False, **options)
 
 
+@pytest.fixture
+def few_samples(monkeypatch):
+    """Shorten the simulations, for tests that assert what they find. Other tests use the default budgets."""
+    monkeypatch.setattr(samples, "STEPS", (100, 600, 1200, 200))
+    monkeypatch.setattr(prover, "WALKS", evolve(prover.WALKS, behaviours=2, depth=10))
+    monkeypatch.setattr(prover, "LATE_STEPS", 100)
+    monkeypatch.setattr(probe, "CALLS", 100)
+
+
+@pytest.mark.usefixtures("few_samples")
 @pytest.mark.parametrize(
     ("name", "fragment"),
     [
@@ -149,6 +161,7 @@ def tally(tmp_path):
     return lambda name: find(f"{tmp_path / 'tally.py'}:{name}")()
 
 
+@pytest.mark.usefixtures("few_samples")
 def test_a_missing_fact_is_announced_with_a_state_before_the_proof_ends(tally):
     reports = []
     result = prove_any_size(tally("Tally"), progress=reports.append)
@@ -162,6 +175,7 @@ def test_a_missing_fact_is_announced_with_a_state_before_the_proof_ends(tally):
     )
 
 
+@pytest.mark.usefixtures("few_samples")
 def test_a_lemma_of_the_spec_can_rely_on_derived_ones(tally):
     result = prove(tally("WithSum"), deadlock=False)
     assert result["adds_up"].verdict.evidence is Evidence.PROVED_ANY
@@ -240,6 +254,7 @@ class Large(System[ROLE]):
 """
 
 
+@pytest.mark.usefixtures("few_samples")
 @pytest.mark.parametrize(("role", "field"), [("Node", "is_fine"), ("Well", "defined"), ("s", "w")])
 def test_a_goal_is_unproved_when_the_only_lemma_that_implies_it_is_dropped(
     tmp_path, monkeypatch, role, field

@@ -7,6 +7,8 @@ import pytest
 from checker.api import prove_model as prove
 from checker.lang.errors import SpecError
 from checker.library.discovery import find
+from checker.proofs.clusters import prover
+from checker.proofs.derivation import counterexamples, samples
 from checker.result.result import Evidence
 
 CASES = Path(__file__).with_name("cases")
@@ -38,7 +40,6 @@ class Node(BaseNode):
 
     def start(self) -> None:
         self.set_timer("tick")
-        START
 
     @on_timer
     def tick(self) -> None:
@@ -56,14 +57,12 @@ class Counts(System[Node, History]):
 
     @always
     def is_plausible(self, w: SystemState[Node, History]) -> bool:
-        return CLAIM
+        return w.history.total >= 0
 """
 
 
-def prove_spec(folder, start="pass", tick="pass", claim="w.history.total >= 0"):
-    (folder / "spec.py").write_text(
-        SPEC.replace("START", start).replace("TICK", tick).replace("CLAIM", claim)
-    )
+def prove_spec(folder, tick="pass"):
+    (folder / "spec.py").write_text(SPEC.replace("TICK", tick))
     return prove(find(str(folder / "spec.py"))(), any_size=True, deadlock=False)
 
 
@@ -71,10 +70,47 @@ def test_a_history_that_the_start_leaves_alone_is_no_obstacle(tmp_path):
     assert prove_spec(tmp_path).verdict.evidence is Evidence.PROVED_ANY
 
 
-def test_a_history_that_every_start_changes_is_not_taken_for_unchanged(tmp_path):
-    """With twenty nodes, the first total is over a million."""
-    result = prove_spec(tmp_path, "self.count = 1", "self.count -= 1", "w.history.total < 1_000_000")
-    assert not result.holds
+STARTS = """
+from dataclasses import dataclass
+from quorate import BaseNode, NodeId, System, SystemState, always, frozen, on_timer
+
+class Node(BaseNode):
+    is_on: bool = False
+
+    def start(self) -> None:
+        self.set_timer("tick")
+        self.is_on = FIRST
+
+    @on_timer
+    def tick(self) -> None:
+        self.is_on = False
+
+@dataclass(frozen=True)
+class History:
+    total: int = 0
+
+@frozen
+class Starts(System[Node, History]):
+    nodes: int = 2
+    crashes: int = 0
+
+    def remember(self, history: History, me: NodeId, before: Node, after: Node) -> History:
+        return History(2 * history.total + 1) if after.is_on and not before.is_on else history
+
+    @always
+    def is_small(self, w: SystemState[Node, History]) -> bool:
+        return w.history.total < 1000
+"""
+
+
+def test_a_history_that_every_start_changes_is_not_taken_for_unchanged(tmp_path, monkeypatch):
+    """With ten nodes, the first total is over 1,000. It doubles, since a mere count has an exact summary."""
+    monkeypatch.setattr(prover._ClusterProver, "_find_larger_violation", lambda *_: None)
+    monkeypatch.setattr(counterexamples, "MAX_STEPS", 0)
+    monkeypatch.setattr(samples, "STEPS", (50,))
+    for first, holds in ((False, True), (True, False)):
+        (file := tmp_path / f"starts_{holds}.py").write_text(STARTS.replace("FIRST", str(first)))
+        assert prove(find(str(file))(), any_size=True, deadlock=False, find_lemmas=False).holds == holds
 
 
 DRAIN = "self.queue.append(self.count)\n        while len(self.queue) > self.count % 3: self.count += self.queue.pop()"

@@ -89,12 +89,17 @@ def test_a_broken_step_is_not_proved(variant: str) -> None:
 LEMMAS = [lemma.name for lemma in declare(find("two-phase-commit")()).lemmas]
 
 
+@pytest.fixture(scope="module")
+def claims() -> Claims:
+    """The claims of two-phase commit, which are proved together."""
+    claims = TwoEncodings(find("two-phase-commit")()).claims
+    assert set(claims.pre_state) <= set(induction(claims, frozenset()).invariant)
+    return claims
+
+
 @pytest.mark.parametrize("lemma", LEMMAS)
-def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str) -> None:
+def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str, claims: Claims) -> None:
     """Each lemma is needed for three resource managers, and therefore in a proof for any number."""
-    model = find("two-phase-commit")()
-    claims = TwoEncodings(model).claims
-    assert set(claims.pre_state) <= set(proved_claims(model))
     assert set(induction(claims, frozenset({lemma})).invariant) < {*claims.pre_state, WELL_DEFINED} - {lemma}
 
 

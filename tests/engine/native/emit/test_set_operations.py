@@ -122,7 +122,7 @@ def test_set_operations_agree_with_the_interpreter(tmp_path: Path) -> None:
         folder = tmp_path / str(number)
         folder.mkdir()
         text = emit_unit(evolve(EMPTY, functions=tuple(both)), [f"check_{i}" for i in range(len(cases))])
-        library = compile_library(text, folder, "-Wno-tautological-compare")
+        library = compile_library(text, folder, "-O0", "-Wno-tautological-compare")
         assert [library.check(i) for i in range(len(cases))] == [1] * len(cases)
 
 
