@@ -153,6 +153,7 @@ def test_a_copy_passes(tmp_path, spec):
 BROKEN = ("self.is_taken = True", "self.is_taken = False")
 
 
+@pytest.mark.usefixtures("small_budgets")
 def test_a_broken_protocol_is_a_regression(tmp_path):
     difference = compare(tmp_path, SPEC, apply_edits(SPEC, BROKEN), "Tokens")
     assert (difference.exit_code, outcomes(difference)) == (1, {"consistent": "lost"})

@@ -199,6 +199,7 @@ MOVED = {
 
 
 @pytest.mark.parametrize("case", MOVED)
+@pytest.mark.usefixtures("no_larger_systems")
 def test_moved_bug_is_found_again(tmp_path: Path, case: str) -> None:
     diff = change(tmp_path, *MOVED[case])
     assert (diff.exit_code, diff.gained, obstacles(diff)) == (3, (), [Obstacle.VIOLATED]), diff.open
@@ -247,6 +248,7 @@ WEAKER = {
 
 
 @pytest.mark.parametrize("case", WEAKER)
+@pytest.mark.usefixtures("no_larger_systems")
 def test_weaker_fault_model_is_not_a_fix(tmp_path: Path, case: str) -> None:
     name, text, edit = WEAKER[case]
     diff = change(tmp_path, text, edit)
@@ -271,6 +273,7 @@ IDLE = {
 
 
 @pytest.mark.parametrize("case", IDLE)
+@pytest.mark.usefixtures("no_larger_systems")
 def test_removed_work_is_not_approved(tmp_path: Path, case: str) -> None:
     name, text, edit = IDLE[case]
     diff = change(tmp_path, text, edit)
@@ -352,6 +355,7 @@ def test_restricted_action_is_named(tmp_path: Path) -> None:
     assert "`eat` has lost steps" in DifferenceReport((diff,)).text()
 
 
+@pytest.mark.usefixtures("no_larger_systems")
 def test_unmarked_literal_budget_leaves_gain_unconfirmed(tmp_path: Path) -> None:
     diff = change(
         tmp_path, apply_edits(UNMARKED, ("self.budget", "1")), ("copies: int = 1", "copies: int = 2")
@@ -384,6 +388,7 @@ ONE_SHOT = {
 
 
 @pytest.mark.parametrize("case", ONE_SHOT)
+@pytest.mark.usefixtures("no_larger_systems")
 def test_flag_as_a_budget_leaves_gain_unconfirmed(tmp_path: Path, case: str) -> None:
     diff = change(tmp_path, *ONE_SHOT[case])
     assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
@@ -398,17 +403,19 @@ def test_vote_is_a_fix_for_a_faulty_minority() -> None:
     assert compare_versions(*versions, ComparisonRequest()).exit_code == 0
 
 
+@pytest.mark.usefixtures("no_larger_systems")
 def test_literal_horizon_leaves_gain_unconfirmed(tmp_path: Path) -> None:
     diff = change(tmp_path, apply_edits(CLOCKS["own constant"], ("self.end", "2")), LONGER)
     assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
 
 
+@pytest.mark.usefixtures("no_larger_systems")
 def test_number_beyond_the_budget_leaves_gain_unconfirmed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(confirmation, "MAX_STATES", {"python": 50, "native": 50})
+    monkeypatch.setattr(confirmation, "MAX_STATES", {"python": 15, "native": 15})
     monkeypatch.setattr("checker.tools.diff.searching.Searching.walk", lambda *_: None)
-    diff = change(tmp_path, RETRY, ("ATTEMPTS = 1", "ATTEMPTS = 100"))
+    diff = change(tmp_path, RETRY, ("ATTEMPTS = 1", "ATTEMPTS = 12"))
     assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.OUT_OF_REACH])
 
 
@@ -422,6 +429,7 @@ def test_field_that_no_step_changes_belongs_to_the_property(tmp_path: Path) -> N
     assert (diff.exit_code, outcomes(diff)) == (3, {"saved": "restated"})
 
 
+@pytest.mark.usefixtures("no_larger_systems")
 def test_warning_that_remains_leaves_gain_unconfirmed(tmp_path: Path) -> None:
     diff = change(
         tmp_path,
@@ -507,6 +515,7 @@ class Spec(Cluster[Node, Disk, None, None, None, None, bool]):
     ("edit", "code"),
     [(("% 2", "% 6"), 3), ((" or after.boots < before.boots", ""), 3), (("(disk.boots + 1) % 2", "1"), 0)],
 )
+@pytest.mark.usefixtures("small_budgets", "no_recheck")
 def test_gain_in_a_cluster(tmp_path: Path, edit: tuple[str, str], code: int) -> None:
     diff = change(tmp_path, CLUSTER, edit)
     assert (diff.exit_code, [*outcomes(diff)]) == (code, ["monotonic"]), diff.open

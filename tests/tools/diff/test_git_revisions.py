@@ -30,6 +30,8 @@ def repository(tmp_path, monkeypatch):
     (tmp_path / "project").mkdir()
     monkeypatch.chdir(tmp_path / "project")
     git("init", "--quiet")
+    # The command imports every library spec to see that none is called HEAD, and each module slows later loads.
+    monkeypatch.setattr("checker.library.discovery.library", lambda: ([], []))
 
 
 def commit() -> None:
@@ -188,7 +190,7 @@ def test_a_model_from_another_file(base, source):
 
 def test_scripts_are_not_run():
     write("s.py", spec(limit=3))
-    write("run.py", "from checker import check\nfrom s import Counter\nresult = check(Counter())\n")
+    write("run.py", "from quorate import check\nfrom s import Counter\nresult = check(Counter())\n")
     write("tables.py", "from django.db import models\nclass User(models.Model): pass\n")
     write("test_s.py", "import unittest, quorate\nclass Test(unittest.TestCase): pass\n")
     specs = discover(Path.cwd(), os.listdir())
@@ -340,6 +342,7 @@ def test_a_spec_that_cannot_read_later_is_not_run(monkeypatch, imports):
     assert diff() == UNCHANGED
 
 
+@pytest.mark.usefixtures("no_larger_systems")
 def test_one_more_retry_is_not_a_fix():
     write("s.py", IMPORTS + RETRY)
     commit()
@@ -599,6 +602,7 @@ def test_a_module_that_a_spec_imports_is_not_reported_on_its_own():
     ],
     ids=["frozen defaults", "node classes"],
 )
+@pytest.mark.usefixtures("small_budgets")
 def test_every_way_to_write_a_model_is_discovered(spec, edit):
     Path("spec.py").write_text(spec)
     commit()

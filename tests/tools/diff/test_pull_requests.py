@@ -191,9 +191,12 @@ def test_a_regression_that_needs_more_faults_is_lost(tmp_path, attempts):
     assert report(difference).count("impossible before") == 1
 
 
-def test_a_loop_that_no_search_exhausts_is_inconclusive(tmp_path):
+@pytest.mark.usefixtures("small_budgets")
+def test_a_loop_that_no_search_exhausts_is_inconclusive(tmp_path, monkeypatch):
+    monkeypatch.setattr("checker.tools.diff.larger_systems.FURTHER_STATES", 200)
+    monkeypatch.setattr("checker.engine.coroutine_replay.coverage.MAX_TRANSITIONS", 50)
     difference = diff(tmp_path, BILLING, ("while True", "for _ in range(10_000_000)"))
-    assert difference.exit_code == 3
+    assert (difference.exit_code, difference.out_of_reach) == (3, (("timeouts", 10_000_000),))
 
 
 def test_a_budget_that_excludes_the_regression_is_a_weaker_assumption(tmp_path):
@@ -222,6 +225,7 @@ NEVER = {
 
 @pytest.mark.parametrize("change", NEVER)
 @pytest.mark.parametrize("is_deleted", [False, True])
+@pytest.mark.usefixtures("small_budgets", "no_larger_systems")
 def test_a_changed_line_that_never_ran_is_named(tmp_path, change, is_deleted):
     *edit, text = NEVER[change]
     versions = [VOTES, apply_edits(VOTES, edit)]
@@ -286,6 +290,7 @@ UNUSED = apply_edits(
 @pytest.mark.parametrize(
     "edit", [("extra: int = 1", "extra: int = 2"), ("= max", "= min"), ("least: int = 1", "least: int = 2")]
 )
+@pytest.mark.usefixtures("small_budgets", "no_larger_systems")
 def test_a_value_that_only_dead_code_reads_is_not_tested(tmp_path, edit):
     difference = diff(tmp_path, UNUSED, edit)
     assert (difference.exit_code, len(difference.unrun)) == (3, 1)
@@ -375,6 +380,7 @@ STALLS = {
 
 
 @pytest.mark.parametrize("change", STALLS)
+@pytest.mark.usefixtures("small_budgets", "no_recheck")
 def test_a_cluster_that_no_longer_recovers_is_a_regression(tmp_path, change):
     difference = diff(tmp_path, BACKUP, STALLS[change])
     (lost,) = difference.lost
@@ -383,6 +389,7 @@ def test_a_cluster_that_no_longer_recovers_is_a_regression(tmp_path, change):
     assert lost.old.holds
 
 
+@pytest.mark.usefixtures("small_budgets", "no_recheck")
 def test_a_cluster_that_never_recovered_loses_nothing(tmp_path):
     old = apply_edits(BACKUP, STALLS["no retransmission"])
     difference = diff(
@@ -391,8 +398,10 @@ def test_a_cluster_that_never_recovered_loses_nothing(tmp_path):
     assert (difference.exit_code, difference.lost) == (0, ())
 
 
+@pytest.mark.usefixtures("small_budgets", "no_recheck")
 def test_a_field_that_loses_durable_needs_a_crash(tmp_path):
     old = apply_edits(BACKUP, ("crashes: int = 1", "crashes: int = 0"))
-    difference = diff(tmp_path, old, ("stored: Durable[bool]", "stored: bool"))
+    new = apply_edits(old, ("stored: Durable[bool]", "stored: bool"))
+    difference = compare(tmp_path, old, new, "Spec", ["done_is_stored_twice"])
     assert (difference.exit_code, difference.volatile) == (3, ("stored",))
     assert "-c crashes=1" in report(difference)

@@ -109,6 +109,7 @@ def test_a_weakened_property_hides_no_loss(tmp_path: Path, variant: str) -> None
 
 
 @pytest.mark.parametrize("variant", [variant for variant in VARIANTS if variant != "globals"])
+@pytest.mark.usefixtures("no_proof")
 def test_an_unchanged_property_is_gained_by_a_fix(tmp_path: Path, variant: str) -> None:
     difference = compare(tmp_path, lock(variant, 1, BUG), lock(variant, 1), "Lock")
     assert (difference.exit_code, outcomes(difference)) == (0, {"exclusive": "gained"})
