@@ -140,7 +140,9 @@ class Floods(PassesToken):
         (Floods, "finishes", "stays false"),
     ],
 )
-def test_a_stuck_cluster_violates_a_goal(adapter, goal, reason):
+def test_a_stuck_cluster_violates_a_goal(adapter, goal, reason, monkeypatch):
+    monkeypatch.setattr("checker.tools.test.progress.MAX_MESSAGES", 8)  # a flood fills the network up to this
+    monkeypatch.setattr("checker.engine.simulation.ending.MAX_DELIVERIES", 40)
     (violated,) = check_implementation(adapter, effort=0.05).violated
     assert (violated.name, violated.kind) == (goal, "temporal")
     assert reason in "\n".join(violated.why)

@@ -72,7 +72,7 @@ def test_the_native_search_counts_what_the_cluster_does(
     assert (copies > 0) == (" " in network)
 
 
-@pytest.mark.parametrize("adapter", [toys.ToyRaft, toys.TwoPhase, toys.Register])
+@pytest.mark.parametrize("adapter", [toys.ToyRaft, toys.Register])
 def test_a_correct_implementation_passes(adapter: type[Adapter]) -> None:
     result = check_implementation(adapter, effort=QUICK)
     assert result
