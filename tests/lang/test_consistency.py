@@ -230,7 +230,11 @@ def test_a_search_tells_the_models_apart(search):
         ]
 
     assert list_violated(StaleReads()) == ["linearizable"]
-    assert sorted(list_violated(StaleReads(crashes=1))) == ["causal", "linearizable", "sequential"]
+    assert sorted(list_violated(StaleReads(crashes=1, requests=2))) == [
+        "causal",
+        "linearizable",
+        "sequential",
+    ]
 
 
 def test_a_counterexample_lists_the_operations():

@@ -64,13 +64,14 @@ def define(folder, body, *, fields="", invariant="n.total < 2", top="", request=
     return module
 
 
-def assert_verdict(module, *, holds, any_size=False):
+def assert_verdict(module, *, holds, any_size=False, nodes=1, **constants):
     """The engines and the prover agree. A pass in C must not come from steps that were left to CPython."""
-    python, native = (check(module.Spec(), engine=engine, deadlock=False) for engine in ("python", "native"))
+    model = module.Spec(nodes=nodes, **constants)
+    python, native = (check(model, engine=engine, deadlock=False) for engine in ("python", "native"))
     assert (not python.violated, not native.violated) == (holds, holds)
     assert not holds or python.states == native.states
     assert not [note for note in native.notes if note.code.value == "python-fallback"]
-    proof = prove(module.Spec(), deadlock=False, any_size=any_size)
+    proof = prove(model, deadlock=False, any_size=any_size)
     assert (proof.holds, bool(proof.violated)) == (holds, not holds)
 
 
@@ -116,7 +117,7 @@ HEAR = "@on_message\ndef hear(self, message: Box[Small]) -> None:\n    self.tota
 @pytest.mark.parametrize(("stored", "holds"), [("min(message.value, 1)", True), ("message.value", False)])
 def test_a_generic_message(tmp_path, stored, holds):
     module = define(tmp_path, "self.broadcast(Box(request.key))", top=BOX, fields=HEAR.format(stored))
-    assert_verdict(module, holds=holds, any_size=True)
+    assert_verdict(module, holds=holds, any_size=True, nodes=2, requests=1, max_in_flight=1)
     node = host(module)
     node.handle(Receive(node.me, module.Box(2)))
     node.restart()
@@ -314,12 +315,13 @@ def test_a_frozendict_keeps_the_order_of_its_keys(tmp_path):
 
 @pytest.mark.python("3.15")
 def test_a_frozendict_as_a_constant_and_in_a_message(tmp_path):
-    top = "@dataclass(frozen=True)\nclass Share:\n    table: frozendict[Small, Small]"
+    top = "@dataclass(frozen=True)\nclass Share:\n    table: frozendict[bool, bool]"
     fields = (
-        "cost: Constant[frozendict[Small, Small]] = frozendict({0: 1, 1: 2})\n"
-        "@on_message\ndef hear(self, message: Share) -> None:\n    self.total = message.table.get(1, 0)"
+        "cost: Constant[frozendict[bool, bool]] = frozendict({False: False, True: True})\n"
+        "@on_message\ndef hear(self, message: Share) -> None:\n    self.total = 2 if message.table.get(True, False) else 0"
     )
-    assert_verdict(define(tmp_path, "self.broadcast(Share(self.cost))", top=top, fields=fields), holds=False)
+    module = define(tmp_path, "self.broadcast(Share(self.cost))", top=top, fields=fields)
+    assert_verdict(module, holds=False, nodes=2, requests=1, max_in_flight=1)
 
 
 @pytest.mark.python("3.15")

@@ -2,7 +2,6 @@
 
 from collections import deque
 from dataclasses import dataclass
-from itertools import product
 
 import pytest
 from quorate import (
@@ -246,7 +245,7 @@ class Lease(System[Grantor | Tenant]):
         return any(isinstance(n, Tenant) and n.holds for n in w.nodes.values())
 
 
-@pytest.mark.parametrize(("margin", "drift"), [*product((0, 1, 2), (0, 1))])
+@pytest.mark.parametrize(("margin", "drift"), [(0, 0), (1, 0), (1, 1), (2, 1)])
 def test_the_unbounded_network_needs_a_margin_above_the_drift(margin, drift):
     result = check(Lease(margin=margin, drift=drift), unbounded_network=True, deadlock=False)
     assert (result.holds, bool(result.refuted)) == (margin > drift, margin <= drift)

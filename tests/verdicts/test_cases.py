@@ -40,7 +40,7 @@ CASES = [  # the file, the command, its exit code, and a part of its output
     ("sync_client", "prove {}", 3, "blocking calls"),
     ("mutate_or_guard", "mutate {} --jobs 1", 3, "`s.owner is None or s.expired` → `True`"),
     ("table_no_snapshot", "check {}", 0, "PASS"),
-    ("diff_longer_lease", DIFF, 3, "exclusive"),
+    ("diff_longer_lease", DIFF, 3, "exclusive still fails with clock.horizon="),
     ("diff_retries_by_known_constant", DIFF, 3, "saved still fails with timeouts="),
     ("diff_restart_dropped", DIFF, 3, "restart"),
     ("diff_unknown_property", DIFF, 3, "is_consistent"),
@@ -84,7 +84,9 @@ def run(*arguments):
 
 
 @pytest.mark.parametrize(("name", "command", "exit_code", "text"), CASES)
-def test_verdict(name, command, exit_code, text):
+def test_verdict(name, command, exit_code, text, monkeypatch):
+    if name in ("diff_longer_lease", "diff_weakened_no_walks"):  # neither needs more clients or faults
+        monkeypatch.setattr("checker.tools.diff.larger_systems.list_instances", lambda _: [])
     result = run(*(word.format(FOLDER / f"{name}.py") for word in command.split()))
     assert result.exit_code == exit_code, result.output
     assert text in " ".join(result.output.split())

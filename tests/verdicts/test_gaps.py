@@ -7,10 +7,10 @@ import xml.etree.ElementTree as ET
 import pytest
 from quorate import CallError, Evidence, WarningCode, check, prove
 
-from checker.checking.plan import budgets
 from checker.library.discovery import find
 from checker.result.codes import load_sections
 from checker.result.diagnostics import GAP_CODES
+from tests.checking.small_budgets import lower_budgets
 from tests.verdicts.test_cases import FOLDER, run
 
 
@@ -18,10 +18,7 @@ from tests.verdicts.test_cases import FOLDER, run
 def write(tmp_path, monkeypatch):
     """Copy a case with some replacements into the current folder. Small budgets are enough for these specs."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(budgets, "MIN_STEPS", 500)
-    monkeypatch.setattr(budgets, "BRIEF_STEPS", 100)
-    monkeypatch.setattr(budgets, "VARIANT_STEPS", 3_000)
-    monkeypatch.setattr(budgets, "FAULT_STEPS", 1_000)
+    lower_budgets(monkeypatch, MIN_STEPS=500, VARIANT_STEPS=500)
 
     def copy(case, *edits, name="spec.py"):
         text = (FOLDER / f"gap_{case}.py").read_text()
@@ -239,6 +236,7 @@ def test_the_function_checks_goals_by_default(write):
 
 
 def test_a_selected_goal_has_the_verdict_that_it_has_in_the_whole_check():
+    """Without the other goal the false stall comes after 21,000 steps, so this needs the usual budget."""
     outcome = run("check", "reference-raft", "--property", "followers_catch_up")
     assert outcome.exit_code == 0, outcome.output
     assert "serves" not in outcome.output

@@ -9,12 +9,21 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from checker.checking.plan import budgets
 from checker.cli.app import group
 from checker.result.diagnostics import WarningCode
+from tests.checking.small_budgets import lower_budgets
 from tests.engine.simulation.epochs import Epochs
 from tests.one_search import check
 
 CASES = Path(__file__).parent / "cases"
+GOAL_STEPS = budgets.MIN_STEPS
+"""The usual budget, since only a few runs end in the stalls of these specs."""
+
+
+@pytest.fixture(autouse=True)
+def _small_budgets(monkeypatch):
+    lower_budgets(monkeypatch)
 
 
 def run(folder, command, name, *options, changes=()):
@@ -49,8 +58,11 @@ def run(folder, command, name, *options, changes=()):
         ("stale_epoch_never_wins:Failover", 3, "Goal.reaches"),
     ],
 )
-def test_check(name, code, text, tmp_path):
-    actual, output = run(tmp_path, "check", name)
+def test_check(name, code, text, tmp_path, monkeypatch):
+    if name.startswith("goal_"):
+        lower_budgets(monkeypatch, MIN_STEPS=GOAL_STEPS)
+    options = ["-c", "max_epoch=1", "-c", "max_in_flight=3"] if name.startswith("stale_epoch") else []
+    actual, output = run(tmp_path, "check", name, *options)
     assert (actual, text in output) == (code, True), output
 
 

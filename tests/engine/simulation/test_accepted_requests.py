@@ -5,6 +5,7 @@ from dataclasses import dataclass
 import pytest
 from quorate import BaseNode, Goal, NodeId, RequestId, System, frozen, on_message, on_request, on_timer
 
+from tests.checking.small_budgets import lower_budgets, skip_larger_searches
 from tests.one_search import check
 
 
@@ -59,7 +60,10 @@ class Persistent(Forgetful):
     ("node", "all_accepted", "holds"),
     [(Forgetful, False, True), (Forgetful, True, False), (Persistent, True, True)],
 )
-def test_an_accepted_request_must_be_answered_unless_its_node_crashes(node, all_accepted, holds):
+def test_an_accepted_request_must_be_answered_unless_its_node_crashes(node, all_accepted, holds, monkeypatch):
+    lower_budgets(monkeypatch)
+    skip_larger_searches(monkeypatch)
+
     @frozen
     class Calls(System[node]):
         nodes: int = 2

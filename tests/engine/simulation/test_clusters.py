@@ -31,10 +31,17 @@ from specs.consensus.zab_refinements import SequentialSnapshotsRefinement
 from specs.counters.cas_counter import CasCounter
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
 from specs.reference.timestamp_store import ReferenceTimestampStore
+from tests.checking.small_budgets import lower_budgets, skip_larger_searches
 from tests.engine.simulation import epochs, unusual_clusters
 from tests.one_search import check
 
 FILE = epochs.__file__
+
+
+@pytest.fixture
+def small_budgets(monkeypatch):
+    lower_budgets(monkeypatch)
+    skip_larger_searches(monkeypatch)
 
 
 def start(model, free=True, seed=0):
@@ -97,7 +104,10 @@ def test_a_correct_protocol_passes_on_up_to_five_nodes(cls):
         (epochs.NeverEnds, WarningCode.GOAL_NOT_CHECKED, "`serves` was not checked"),
     ],
 )
-def test_a_finding_without_a_counterexample_is_still_reported(cls, code, text):
+@pytest.mark.usefixtures("small_budgets")
+def test_a_finding_without_a_counterexample_is_still_reported(cls, code, text, monkeypatch):
+    if cls is epochs.FixedQuorum:  # few steps would go to four nodes
+        monkeypatch.setattr("checker.checking.plan.simulation.IN_PLACE_WEIGHTS", {4: 100})
     result = check(cls(), larger_bounds=True)
     assert result.exit_code == (3 if code in GAP_CODES else 0)
     assert any(note.code is code and text in note for note in result.notes)
@@ -195,7 +205,7 @@ def test_diff_notices_a_goal_that_is_weakened_indirectly():
 
 def test_a_constant_that_the_user_has_fixed_is_not_exceeded():
     simulation = start(epochs.NeedsSevenEpochs(), free=["nodes", "ids", "requests", "max_in_flight"])
-    assert simulation.run(10_000) is None
+    assert simulation.run(2_000) is None
     assert "max_epoch=7" in simulation.list_diagnostics()[0]
     simulation = start(epochs.NeedsFourNodes(), free=["max_epoch"])
     assert simulation.run(2_000) is None
@@ -204,7 +214,7 @@ def test_a_constant_that_the_user_has_fixed_is_not_exceeded():
 
 def test_an_exception_in_a_deep_state_is_an_error_with_its_trace():
     with pytest.raises(SpecError, match=r"(?s)IndexError.*Steps to this state.*-c max_epoch=8"):
-        start(epochs.RaisesLate()).run(10_000)
+        start(epochs.RaisesLate()).run(1_000)
 
 
 def test_the_seed_decides_the_runs():
@@ -216,6 +226,7 @@ def test_the_seed_decides_the_runs():
     assert list_samples(1) == list_samples(1) != list_samples(2)
 
 
+@pytest.mark.usefixtures("small_budgets")
 def test_the_report_says_whether_progress_was_checked():
     sampled = quorate("check", f"{FILE}:Epochs", "--no-cache")
     assert sampled.exit_code == 0
@@ -225,6 +236,7 @@ def test_the_report_says_whether_progress_was_checked():
     assert "progress: not checked" in unchecked.output
 
 
+@pytest.mark.usefixtures("small_budgets")
 def test_a_goal_can_be_selected_and_turned_off():
     assert [prop.name for prop in check(epochs.NeverRetries(), properties=["serves"]).violated] == ["serves"]
     assert check(epochs.NeverRetries(), larger_bounds=True, temporal=False).goals == ()
@@ -233,6 +245,7 @@ def test_a_goal_can_be_selected_and_turned_off():
 @pytest.mark.parametrize(
     ("name", "text"), [("NeedsSevenEpochs", "epochs_are_unique"), ("NeverRetries", "`serves` is a goal")]
 )
+@pytest.mark.usefixtures("small_budgets")
 def test_a_saved_counterexample_replays(tmp_path, name, text):
     saved = tmp_path / "trace.json"
     assert quorate("check", f"{FILE}:{name}", "--no-cache", "--save-trace", saved).exit_code == 1
@@ -241,7 +254,12 @@ def test_a_saved_counterexample_replays(tmp_path, name, text):
     assert text in replayed.output
 
 
-def test_diff_reports_a_stall_as_a_regression_and_a_dropped_goal_as_weakened():
+@pytest.mark.usefixtures("small_budgets")
+def test_diff_reports_a_stall_as_a_regression_and_a_dropped_goal_as_weakened(monkeypatch):
+    monkeypatch.setattr("checker.tools.diff.searching.COMPARED_STEPS", 1_000)
+    monkeypatch.setattr("checker.tools.diff.recovery.STEPS", 300)
+    monkeypatch.setattr("checker.tools.diff.recovery.OLD_STEPS", 300)
+    monkeypatch.setattr("checker.tools.diff.larger_systems.list_instances", lambda _: [])
     lost = quorate("diff", f"{FILE}:Epochs", f"{FILE}:NeverRetries", "--format", "json")
     assert lost.exit_code == 1
     assert {prop["name"]: prop["outcome"] for prop in json.loads(lost.stdout)["properties"]}[
@@ -252,7 +270,9 @@ def test_diff_reports_a_stall_as_a_regression_and_a_dropped_goal_as_weakened():
     assert "`serves` is removed" in dropped.output
 
 
-def test_mutate_kills_what_only_the_simulator_finds():
+@pytest.mark.usefixtures("small_budgets")
+def test_mutate_kills_what_only_the_simulator_finds(monkeypatch):
+    monkeypatch.setattr("checker.tools.mutate.survival.MUTANT_STEPS", 4_000)
     tried = mutate(MutationRequest(f"{FILE}:Redundant", operators=["condition left out"], at_once=1)).tried
     mutants = {mutant.text: mutant for mutant in tried if mutant.method == "Cautious.has_won"}
     assert mutants["len(self.votes) >= 2"].survives

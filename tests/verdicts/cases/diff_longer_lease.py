@@ -1,4 +1,4 @@
-from quorate import Clock, Model, Shared, Size, Sort, Table, action, always, frozen, process, sometimes
+from quorate import Clock, Model, Shared, Size, Sort, action, always, frozen, process, sometimes
 
 
 class Client(Sort):
@@ -6,8 +6,8 @@ class Client(Sort):
 
 
 class State(Shared):
-    db: Table
     clock: Clock
+    expiry: int | None = None
     inside: int = 0
 
 
@@ -18,12 +18,11 @@ class Old(Model[State]):
 
     @process
     async def client(self, s: State, me: Client) -> None:
-        old = await s.db.get("lease")
-        if old is None or old < s.clock.time():
-            if await s.db.compare_and_set("lease", old, s.clock.time() + self.lease):
-                s.inside += 1
-                await s.clock.pause()
-                s.inside -= 1
+        if s.expiry is None or s.expiry < s.clock.time():
+            s.expiry = s.clock.time() + self.lease
+            s.inside += 1
+            await s.clock.pause()
+            s.inside -= 1
 
     @action
     def tick(self, s: State) -> None:

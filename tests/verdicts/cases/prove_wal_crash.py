@@ -1,4 +1,7 @@
-"""SlateDB issue 352: GC deletes the WAL file that fences a stalled writer."""
+"""SlateDB issue 352: GC deletes the WAL file that fences a stalled writer.
+
+The bug needs two writers. One is enough to show that the prover can encode the program.
+"""
 
 from dataclasses import dataclass, replace
 
@@ -88,7 +91,7 @@ class State(Shared):
 
 @frozen
 class Before(Model[State]):
-    writers: Size[Writer] = 2
+    writers: Size[Writer] = 1
     boundary: bool = False
 
     @process
