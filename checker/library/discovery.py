@@ -83,8 +83,7 @@ def find(spec: str) -> type[Model[Any]]:
     """
     if is_path(spec):
         return model_in(load_file(Path(file_and_name(spec)[0]), spec), spec)
-    spec_imports.install()
-    return _find_by_source(spec) or _find_by_importing(spec)
+    return find_by_source(spec) or _find_by_importing(spec)
 
 
 def with_variants(spec: str) -> list[tuple[str, type[Model[Any]]]]:
@@ -148,10 +147,11 @@ def _file_of(module: str) -> str:
     return str(SPECS.joinpath(*module.split(".")[2:]).with_suffix(".py"))
 
 
-def _find_by_source(spec: str) -> type[Model[Any]] | None:
+def find_by_source(spec: str) -> type[Model[Any]] | None:
     """Find a model by searching the source files for its class name. Importing them all takes longer than a
     small check.
     """
+    spec_imports.install()
     defines = re.compile(rf"^class {spec.replace('-', '_?')}\b", re.MULTILINE | re.IGNORECASE)
     for name in _module_names() if re.fullmatch(r"[\w-]+", spec) else ():
         if defines.search(Path(_file_of(name)).read_text(encoding="utf-8")):

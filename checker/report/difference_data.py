@@ -56,7 +56,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             },
             "order": [list(item.methods) for item in diff.order],
             "unnoticed": [
-                {"condition": item.text, "method": item.method, "noticed_with": {}, "file": item.at.file, "line": item.at.line}
+                {"condition": item.text, "method": item.method, "file": item.at.file, "line": item.at.line}
                 for item in diff.unrun
             ],
             "needs": None if diff.needs is None else [

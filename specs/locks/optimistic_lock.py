@@ -290,18 +290,6 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     @lemma
-    def write_phase_reads_are_current(self, s: State) -> bool:
-        """In its write phase, a transaction has read the present version of each item that it has not written yet."""
-        # This held at validation, and no other transaction has installed anything since.
-        return all(
-            s.local[t].phase is not Phase.INSTALLING
-            or self.has_installed(s, t, x)
-            or not self.is_out_of_date(s, t, x)
-            for t in s.local
-            for x in s.version
-        )
-
-    @lemma
     def no_single_item_cycle(self, s: State) -> bool:
         """The conflicts on a single item never order two transactions both ways."""
         # This is `no_update_is_lost` of all transactions, also of those that have not committed.

@@ -27,7 +27,7 @@ class Lamp(Model[State]):
 
 
 def test_an_action_that_is_never_taken_is_a_warning() -> None:
-    """It also remains among the notes, where earlier versions reported it."""
+    """The notes include the warnings."""
     result = check(Lamp())
     assert [text for text in result.warnings if "never taken: `breaks`" in text] != []
     assert set(result.warnings) <= set(result.notes)

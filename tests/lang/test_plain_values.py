@@ -11,7 +11,7 @@ import pytest
 
 from checker.api import check_model as check
 from checker.api import prove_model as prove
-from checker.api import simulate_model as simulate
+from checker.api import simulate
 from checker.engine.declare import declare
 from checker.engine.search.storage import DiskOptions
 from checker.frontend import probe, reader

@@ -96,9 +96,6 @@ def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
 
 # -- lemmas are needed ------------------------------------------------------------------------------
 
-IMPLIED = {"optimistic-lock": {"write_phase_reads_are_current"}}
-"""Lemmas that the proof can do without.  They stay because subclasses of the released spec may use them."""
-
 MINUTES = {"paxos-commit", "abstract-zab"}
 """Left out: the solver needs minutes to give up on the weakened invariants."""
 
@@ -117,7 +114,7 @@ def test_without_any_one_lemma_a_property_is_not_proved(entry: dict[str, Any]) -
         left = InductionProver(claims, Session(), (QUICK,), guesses).find_inductive_subset(rest, goals)
         if set(goals) <= set(left.invariant):
             superfluous.add(lemma)
-    assert superfluous == IMPLIED.get(entry["spec"], set())
+    assert not superfluous
 
 
 # -- the size of queries ----------------------------------------------------------------------------

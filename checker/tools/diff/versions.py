@@ -23,6 +23,7 @@ from checker.lang.owners import Owner, location_of, owner_of_module
 from checker.library.discovery import (
     file_and_name,
     find,
+    find_by_source,
     is_path,
     load_file,
     model_in,
@@ -111,13 +112,7 @@ def is_revision(text: str) -> bool:
     repository = repository_of(Path.cwd())
     if text.endswith(".py") or ":" in text or repository is None or Path(text).is_file():
         return False
-    if is_path(text):  # feature/lease
-        return commit_of(repository, text) is not None
-    try:
-        find(text)
-    except CallError:
-        return commit_of(repository, text) is not None
-    return False
+    return commit_of(repository, text) is not None and find_by_source(text) is None
 
 
 def _rank(spec: str) -> int:

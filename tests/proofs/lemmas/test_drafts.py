@@ -172,7 +172,7 @@ def test_a_lemma_of_a_service_is_a_plain_method_of_its_fields(tmp_path, header):
         declare(load("ids", tmp_path, "def issued_are_past(self)", header))
 
 
-@pytest.mark.parametrize("engine", ["python", "tables"])
+@pytest.mark.parametrize("engine", ["python", "asyncio"])
 def test_a_search_checks_the_lemmas_of_a_service(tmp_path, engine):
     result = check(load("ids", tmp_path, "n <= self.last", "n < self.last"), lemmas=True, engine=engine)
     assert [prop.name for prop in result.violated] == ["orders_issued_are_past"]

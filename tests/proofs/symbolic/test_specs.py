@@ -14,7 +14,7 @@ from checker.library.discovery import library
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.interpreter.test_against_cpython import BROKEN, declare_spec
 from tests.manifest import PROVES, PYTHON_ONLY, TOO_LARGE
-from tests.proofs.symbolic.oracles import OracleComparison, assert_all_agree
+from tests.proofs.symbolic.oracles import OracleComparison, assert_all_agree, assert_same_enabled
 
 SPECS = [entry.id for entry in library()[0] if entry.id not in PYTHON_ONLY | TOO_LARGE]
 
@@ -48,6 +48,7 @@ LARGE = (
     "three-phase-commit-sites",
     "causal-replicas",
     "sequential-servers",
+    "linearizable-store",
 )
 """Specs of which formulas take long to make; those of Zab take minutes each, and are not made at all here."""
 
@@ -95,7 +96,20 @@ def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
 @pytest.mark.parametrize("spec", [spec for spec in REFERENCES if spec not in (*PROVES, *TOO_MANY_OUTPUTS)])
 def test_a_reference_means_the_same_as_a_formula(spec: str) -> None:
     """Uses the smallest instance, or the default one where that fits."""
-    agree(spec, {} if spec in FIT_BY_DEFAULT else SMALLEST, 20)
+    assert_all_agree(*sample_reference(spec), enabled=False)
+
+
+@pytest.mark.parametrize(
+    "spec", [spec for spec in REFERENCES if spec not in (*PROVES, *TOO_MANY_OUTPUTS, *FIT_BY_DEFAULT)]
+)
+def test_the_actions_of_a_reference_are_enabled_as_their_formulas_say(spec: str) -> None:
+    assert_same_enabled(*sample_reference(spec))
+
+
+def sample_reference(spec: str) -> tuple[OracleComparison, list[Any]]:
+    declaration = declare_spec(spec, {} if spec in FIT_BY_DEFAULT else SMALLEST)
+    comparison = OracleComparison.of(compile_model(declaration))
+    return comparison, sample_reachable(comparison.system, 20, 30)
 
 
 @pytest.mark.parametrize(("spec", "constants"), OTHERS, ids=[f"{s} {c}" for s, c in OTHERS])

@@ -1,7 +1,4 @@
-"""SlateDB issue 352: GC deletes the WAL file that fences a stalled writer.
-
-The bug needs two writers. One is enough to show that the prover can encode the program.
-"""
+"""SlateDB issue 352: GC deletes the WAL file that fences a stalled writer."""
 
 from dataclasses import dataclass, replace
 
@@ -91,7 +88,7 @@ class State(Shared):
 
 @frozen
 class Before(Model[State]):
-    writers: Size[Writer] = 1
+    writers: Size[Writer] = 2
     boundary: bool = False
 
     @process
