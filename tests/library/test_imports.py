@@ -121,8 +121,8 @@ def test_a_file_is_loaded_as_only_one_module(tmp_path: Path) -> None:
 def test_quorate_is_an_alias_of_checker(tmp_path: Path) -> None:
     """Both names give the same functions and classes."""
     code = (
-        "import quorate, checker, quorate.lang.model, checker.lang.model\n"
-        "assert quorate.check is checker.check\n"
+        "import quorate, checker.api, quorate.lang.model, checker.lang.model\n"
+        "assert quorate.check is checker.api.check\n"
         "assert quorate.lang.model.Model is checker.lang.model.Model\n"
         "assert checker.lang.__spec__.name == 'checker.lang'\n"
     )

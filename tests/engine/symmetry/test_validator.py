@@ -4,8 +4,8 @@ from functools import partial
 from itertools import combinations
 
 import pytest
+import quorate
 
-import checker
 from checker.engine.symmetry import reduction, validation
 from checker.lang import Map, frozen
 from checker.report.errors import render_error
@@ -14,7 +14,7 @@ from tests.conftest import Golden
 from tests.engine.symmetry.models import Flaw, Peer, Waiting, Web
 from tests.engine.symmetry.test_search import assert_traces_show
 
-check = partial(checker.check, engine="python", larger_bounds=False)
+check = partial(quorate.check, engine="python", larger_bounds=False)
 
 
 @frozen
