@@ -12,9 +12,10 @@ from typing import Any, get_args, get_origin
 from checker.lang import source
 from checker.lang.closures import capture
 from checker.lang.errors import Errors, SpecError
+from checker.lang.former_names import CURRENT_NAMES
 from checker.lang.hints import field_hints, function_hints
 from checker.lang.introspection import signature
-from checker.lang.model import ROLE, Kind, Role
+from checker.lang.model import LIBRARY, ROLE, Kind, Role
 from checker.lang.processes import Service
 from checker.lang.temporal import Always, Formula, Now
 from checker.lang.wrappers import method_of, strip_wrappers
@@ -38,6 +39,9 @@ def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
         for name, value in vars(owner).items():
             if isinstance(value, Formula):
                 found.add(_misplaced_formula_error(cls, name, value))
+            if name in CURRENT_NAMES and not owner.__module__.startswith(LIBRARY):
+                with found.collect():
+                    _reject_former_name(cls, owner, name)
     methods: Marked = {}
     for name, role in roles_in(cls).items():
         with found.collect():
@@ -47,6 +51,19 @@ def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
     if errors is None:
         found.raise_all()
     return methods
+
+
+def _reject_former_name(cls: type[Any], owner: type[Any], name: str) -> None:
+    """Refuse what was once an override. Ignoring it would check the library's property instead of the user's."""
+    inherited = {key for base in cls.__mro__ if base.__module__.startswith(LIBRARY) for key in vars(base)}
+    if name not in inherited and (current := inherited.intersection(CURRENT_NAMES[name])):
+        raise SpecError(
+            "model/former-name",
+            f"`{name}` of `{owner.__name__}` overrides nothing: the library calls it `{min(current)}`",
+            why="The library's definition would be checked in its place.",
+            instead=f"Rename it to `{min(current)}`. For a new method, choose another name.",
+            at=source.at_class(owner),
+        )
 
 
 def roles_in(cls: type[Any]) -> dict[str, Role]:

@@ -10,8 +10,10 @@ from typing import Any
 
 import click
 import pytest
+from quorate import SpecError, check, frozen
 
 from checker.cli.app import group
+from specs.transactions.two_phase_commit import TwoPhaseCommit
 
 HERE = Path(__file__).parent
 NAMES: dict[str, dict[str, list[str] | None]] = json.loads((HERE / "names.json").read_text())
@@ -76,6 +78,18 @@ def test_views_can_be_imported_as_a_module() -> None:
     from quorate.views import Cell
 
     assert Cell is views.Cell
+
+
+def test_an_override_under_a_former_name_is_an_error() -> None:
+    """It is false, and the library's `consistency` would pass in its place."""
+
+    @frozen
+    class Stricter(TwoPhaseCommit):
+        def no_disagreement(self, s) -> bool:
+            return super().no_disagreement(s) and s.decision is None
+
+    with pytest.raises(SpecError, match="the library calls it `consistency`"):
+        check(Stricter(rms=1))
 
 
 def test_a_users_program_prints_what_it_did_with_the_released_version() -> None:

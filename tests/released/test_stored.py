@@ -156,3 +156,9 @@ def test_released_results_and_traces_replay(file: str) -> None:
     assert "7 steps replayed" in said
     assert "`consistency` is false in the last state" in said
     assert code == 0
+
+
+def test_an_old_trace_is_selected_by_the_current_name_of_its_property() -> None:
+    arguments = "two-phase-commit-unilateral-abort", HERE / "trace.json", "-c", "rms=2"
+    assert quorate("replay", *arguments, "--property", "consistency")[0] == 0
+    assert quorate("replay", *arguments, "--property", "termination")[0] == 2

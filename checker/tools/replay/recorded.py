@@ -10,9 +10,7 @@ Invariant: a trace is either read completely or rejected, with a guess at the fi
 
 import json
 import re
-import tomllib
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
 from attrs import evolve, frozen
@@ -21,6 +19,7 @@ from checker.files.decimals import parse_decimal
 from checker.files.kinds import describe_json
 from checker.files.strict_json import LimitedDecoder
 from checker.lang.errors import MANUAL, CallError, suggestion
+from checker.lang.former_names import CURRENT_NAMES
 from checker.result.codec import parse_number
 
 RESULT_SCHEMA = "quorate.result/1"
@@ -99,7 +98,7 @@ def read_trace(data: Any, property_name: str | None = None) -> RecordedTrace:
 def _read_trace_file(data: dict[str, Any], property_name: str | None) -> RecordedTrace:
     """Extract the trace from a trace file, which belongs to at most one property."""
     recorded_name = data.get("property")
-    if property_name is not None and property_name != recorded_name:
+    if property_name not in (None, recorded_name, *CURRENT_NAMES.get(str(recorded_name), ())):
         raise CallError(
             "replay/no-such-property",
             f"the trace is of `{recorded_name}`, not of `{property_name}`"
@@ -212,6 +211,5 @@ def rename_property(recorded: RecordedTrace, cls: type[Any]) -> RecordedTrace:
     """Give the trace's property its current name, if the library has renamed it since the trace was saved."""
     if recorded.property is None or hasattr(cls, recorded.property):
         return recorded
-    table = tomllib.loads(Path(__file__).with_name("former_names.toml").read_text("utf-8"))
-    names = [name for name in table.get(recorded.property, ()) if hasattr(cls, name)]
+    names = [name for name in CURRENT_NAMES.get(recorded.property, ()) if hasattr(cls, name)]
     return evolve(recorded, property=names[0]) if names else recorded
