@@ -11,7 +11,8 @@ from checker.engine.native.partitions import checkpoint, partition_files
 from checker.engine.search.budget import GIB
 from checker.engine.search.storage import DiskOptions
 from checker.lang.errors import CallError
-from checker.library.discovery import is_path, on_command_line
+from checker.lang.former_names import CURRENT_NAMES, rename
+from checker.library.discovery import find, is_path, on_command_line
 
 SAVED = (
     "constants",
@@ -46,6 +47,9 @@ def resolve_disk_options(specs: Sequence[str], params: Mapping[str, Any]) -> tup
             instead="Omit SPEC to resume that search.",
             at=on_command_line(specs[0]),
         )
+    spec = specs[0] if specs else str(stored.get("spec", ""))
+    if not CURRENT_NAMES.keys().isdisjoint(names := stored.get("properties", ())):
+        stored = {**stored, "properties": [rename(name, find(spec)) for name in names]}
     ctx = click.get_current_context()
     source = ctx.get_parameter_source
     explicit = [name for name in SAVED if name in stored and source(name) is ParameterSource.COMMANDLINE]
@@ -61,7 +65,6 @@ def resolve_disk_options(specs: Sequence[str], params: Mapping[str, Any]) -> tup
             instead=f"Leave {option} out, or start a new search with --disk.",
             at=on_command_line(option),
         )
-    spec = specs[0] if specs else str(stored.get("spec", ""))
     saved = {name: stored[name] for name in SAVED if name in stored}
     disk = _build_disk_options(folder, params, {"spec": spec, **saved}, resume=True)
     return spec, {**params, **saved, "disk": disk}

@@ -196,14 +196,17 @@ class LinearizableStore(Model[State]):
         return has_total_order(s.history, self.empty(), True)
 
     def causal_pasts(self, history: History) -> list[frozenset[Position]]:
-        """For each operation, those that precede it in causal order. All of them began before it."""
-        pasts: list[frozenset[Position]] = []
-        for position, op in enumerate(history):
-            past: frozenset[Position] = frozenset()
-            for earlier in range(position):
-                if history[earlier].node == op.node or earlier in op.replies:
-                    past = past | pasts[earlier] | {earlier}
-            pasts.append(past)
+        """For each operation, those that precede it in causal order. A read that waits may return a later write."""
+        pasts = [
+            frozenset(
+                a
+                for a, other in enumerate(history)
+                if (a < b and other.node == op.node) or (a != b and a in op.replies)
+            )
+            for b, op in enumerate(history)
+        ]
+        for _ in range(self.requests):
+            pasts = [past | frozenset(a for b in past for a in pasts[b]) for past in pasts]
         return pasts
 
     def must_precede(

@@ -162,3 +162,10 @@ def test_an_old_trace_is_selected_by_the_current_name_of_its_property() -> None:
     arguments = "two-phase-commit-unilateral-abort", HERE / "trace.json", "-c", "rms=2"
     assert quorate("replay", *arguments, "--property", "consistency")[0] == 0
     assert quorate("replay", *arguments, "--property", "termination")[0] == 2
+
+
+def test_a_search_of_a_property_under_its_former_name_is_resumed(tmp_path: Path) -> None:
+    with tarfile.open(HERE / "search-former-name.tar.gz") as archive:
+        archive.extractall(tmp_path / "states", filter="data")
+    code, output = quorate("check", "--resume", tmp_path / "states", "--property", "consistency")
+    assert (code, "1,568 states" in output) == (0, True)

@@ -61,8 +61,9 @@ def run(folder, command, name, *options, changes=()):
 def test_check(name, code, text, tmp_path, monkeypatch):
     if name.startswith("goal_"):
         lower_budgets(monkeypatch, MIN_STEPS=GOAL_STEPS)
-    options = ["-c", "max_epoch=1", "-c", "max_in_flight=3"] if name.startswith("stale_epoch") else []
-    actual, output = run(tmp_path, "check", name, *options)
+    elif name.startswith("stale_epoch"):  # with fewer steps, the correct protocol would miss the goal too
+        monkeypatch.undo()
+    actual, output = run(tmp_path, "check", name)
     assert (actual, text in output) == (code, True), output
 
 

@@ -19,7 +19,7 @@ from checker.files.decimals import parse_decimal
 from checker.files.kinds import describe_json
 from checker.files.strict_json import LimitedDecoder
 from checker.lang.errors import MANUAL, CallError, suggestion
-from checker.lang.former_names import CURRENT_NAMES
+from checker.lang.former_names import CURRENT_NAMES, rename
 from checker.result.codec import parse_number
 
 RESULT_SCHEMA = "quorate.result/1"
@@ -209,7 +209,4 @@ def _no_trace_error(why: str) -> CallError:
 
 def rename_property(recorded: RecordedTrace, cls: type[Any]) -> RecordedTrace:
     """Give the trace's property its current name, if the library has renamed it since the trace was saved."""
-    if recorded.property is None or hasattr(cls, recorded.property):
-        return recorded
-    names = [name for name in CURRENT_NAMES.get(recorded.property, ()) if hasattr(cls, name)]
-    return evolve(recorded, property=names[0]) if names else recorded
+    return evolve(recorded, property=recorded.property and rename(recorded.property, cls))
