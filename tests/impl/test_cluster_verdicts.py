@@ -112,4 +112,4 @@ def test_torture(
 
     monkeypatch.setattr(run, "torture", torture)
     monkeypatch.setattr(journals, "explain", lambda *_: ("", 0))
-    assert verdict("cluster", "torture", "--wipe", "--folder", str(tmp_path / "run")) == (code, line)
+    assert verdict("torture", "--wipe", "--folder", str(tmp_path / "run")) == (code, line)
