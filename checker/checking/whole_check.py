@@ -1,6 +1,5 @@
 """A check as a user asks for it: the main search and, after a pass, the recheck."""
 
-import sys
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import Any
@@ -113,8 +112,4 @@ def _check_bounded(
 ) -> Result:
     if larger_bounds is False or not isinstance(model, Model) or options.disk or options.ray:
         return run_check(model, options)
-    if isinstance(model, Cluster) and options.engine != "python" and sys.platform != "emscripten":
-        from checker.engine.tables.engine import build_engine_ahead
-
-        build_engine_ahead()
     return check_by_plan(model, options, larger_bounds, goals, before_recheck)

@@ -158,6 +158,7 @@ class _Generator:
             },
             "evolve": records.evolve,
             "in_order": _in_order,
+            "assign_roles": _assign_roles,
             "__name__": self._module,
             **{f"State{index}": part.state for index, part in enumerate(parts)},
         }
@@ -432,7 +433,7 @@ class _Generator:
             indices = " + ".join(
                 f"[{index}] * ({counts.get(index, rest)})" for index in range(len(self._parts))
             )
-            yield f"    roles = Map(zip(order, {indices}, strict=True))"
+            yield f"    roles = assign_roles(order, {indices})"
         arguments = ", ".join(self._chosen)
         yield f"    return self._boot_as(me, {arguments})"
         yield f"def _boot_as(self, me, {arguments}):"
@@ -552,6 +553,10 @@ def roles_are_fixed(self, w):
 
 def _all_parts(cluster: type[Any]) -> Iterator[Part]:
     return (part for base in cluster.__mro__ if is_generated_cluster(base) for part in parts_of(base))
+
+
+def _assign_roles(order: Iterable[NodeId], roles: Iterable[int]) -> Map[NodeId, int]:
+    return Map(zip(order, roles, strict=True))
 
 
 def _in_order(nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:

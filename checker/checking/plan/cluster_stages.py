@@ -1,5 +1,6 @@
 """The stages that only a cluster has: the simulator and the unbounded network. They may start before they are needed."""
 
+import sys
 from collections.abc import Callable, Collection, Hashable, Sequence
 from contextlib import suppress
 from typing import Any
@@ -25,6 +26,7 @@ from checker.checking.plan.simulation import SIMULATED, Simulation, can_simulate
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.handler_code import list_statements, trace
 from checker.frontend.reader import declare_written
+from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError, QuorateError, SpecError
 from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import Diagnostic, NoteCode
@@ -48,6 +50,25 @@ class Simulated:
     lifted: frozenset[str]
     unrun: set[Hashable]
     is_cut: bool
+
+
+def build_tables_ahead(background: Background) -> None:
+    """Start to compile the engine of the unbounded network. Only its owner can wait for a compiler, so a child builds it."""
+    check = background.check
+    if isinstance(check.model, Cluster) and check.options.engine != "python" and sys.platform != "emscripten":
+        from checker.engine.tables.engine import build_engine_ahead, is_engine_built
+
+        if not is_engine_built():
+            background.start(_build_tables)
+            if not background.has_child(_build_tables):
+                build_engine_ahead()
+
+
+def _build_tables(check: Check) -> None:
+    from checker.engine.tables.engine import load_library
+
+    with suppress(CallError):  # the search reports a problem with the compiler
+        load_library()
 
 
 def simulate_briefly(check: Check, free: Free, steps: int | None = None) -> Result | None:

@@ -33,7 +33,7 @@ from attrs import define, evolve
 from checker.checking.accepted import is_accepted
 from checker.checking.caveats import add_warnings
 from checker.checking.plan.background import Background, Stop
-from checker.checking.plan.cluster_stages import ClusterStages, simulate_briefly
+from checker.checking.plan.cluster_stages import ClusterStages, build_tables_ahead, simulate_briefly
 from checker.checking.plan.first_search import FirstSearch
 from checker.checking.plan.larger_instances import (
     bounds_among,
@@ -84,6 +84,7 @@ def check_by_plan(
     options = evolve(options, stopped=Stop(options.stopped))
     check, search = Check(model, options, goals, time.monotonic()), FirstSearch(model, options)
     with Background(check) as background:
+        build_tables_ahead(background)
         is_brief = search.is_budgeted and can_run_in_place(model)
         if is_brief:
             background.start(simulate_briefly, free)

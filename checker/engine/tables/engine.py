@@ -117,6 +117,13 @@ ENGINE = build_cache.Unit(
 )
 
 
+def is_engine_built() -> bool:
+    """True if the compiled engine is in the cache."""
+    with suppress(CallError):
+        return build_cache.find(ENGINE, require_compiler()) is not None
+    return False
+
+
 def build_engine_ahead() -> None:
     """Start to compile the engine on another core. `load_library` reports any problem with the compiler."""
     with suppress(CallError):
