@@ -15,6 +15,7 @@ from checker.checking.caveats import with_packages
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import skip_consistency_models
 from checker.checking.whole_check import check_with_recheck
+from checker.compiler.translations import translating_once
 from checker.engine.reference.watchdog import with_watchdog
 from checker.engine.search.budget import Budget, ProgressSink
 from checker.engine.search.options import (
@@ -193,6 +194,7 @@ def simulate(
 
 @_publish
 @with_watchdog
+@translating_once()
 def prove(
     model: Model[Any],
     *,

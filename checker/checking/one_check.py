@@ -284,7 +284,7 @@ def list_order_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
         return ()
     texts = (
         f"{choice}: the other choices are not explored. Make the choice a parameter of the action."
-        for choice in order_dependent_choices(declaration)
+        for choice in order_dependent_choices(declaration.without_lemmas())
     )
     return all_with_code(WarningCode.ORDER_DEPENDENT_CHOICE, texts)
 

@@ -11,6 +11,7 @@ from checker.checking.one_check import run_check
 from checker.checking.plan.larger_bounds import check_by_plan
 from checker.checking.plan.larger_instances import list_free, require_valid_claims
 from checker.checking.plan.unrun_code import list_untaken
+from checker.compiler.translations import translating_once
 from checker.engine.search.options import CheckOptions
 from checker.engine.simulation.first_messages import make_room_to_start
 from checker.frontend.declared import Declaration
@@ -26,6 +27,7 @@ from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.result import Result
 
 
+@translating_once()
 def check_with_recheck(
     model: Model[Any] | Declaration,
     options: CheckOptions,

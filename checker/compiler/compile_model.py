@@ -51,6 +51,7 @@ from checker.compiler.sources import Source
 from checker.compiler.statements import BASIC_STATEMENTS
 from checker.compiler.strings import compile_formatted
 from checker.compiler.temporal_atoms import LabelCompiler, Labels
+from checker.compiler.translations import describe, reuse
 from checker.compiler.unit import Unit
 from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
@@ -99,7 +100,31 @@ def compile_model(
 
     Raises SpecError if the model uses Python that the compiler does not support.
     """
-    return ModelCompiler(declaration, checks_order=checks_order).program(letters)
+    if letters is not None:
+        return ModelCompiler(declaration, checks_order=checks_order).program(letters)
+    outcome = translate(declaration, checks_order=checks_order)[1]
+    if isinstance(outcome, SpecError):
+        raise outcome
+    return outcome
+
+
+def translate(
+    declaration: Declaration, *, checks_order: bool = False
+) -> tuple[ModelCompiler, Program | SpecError]:
+    """Return the compiler of a model with its program or its obstacles. Other callers may get the same objects.
+
+    Raises SpecError if a class of the state cannot be compiled.
+    """
+
+    def run() -> tuple[ModelCompiler, Program | SpecError]:
+        compiler = ModelCompiler(declaration, checks_order=checks_order)
+        try:
+            return compiler, compiler.program(None)
+        except SpecError as error:
+            return compiler, error
+
+    # With plain types, the compiler always hides the order of a set.
+    return reuse((describe(declaration), checks_order or declaration.plain), run)
 
 
 def _reject_ordered_dicts(state: RecordType) -> None:

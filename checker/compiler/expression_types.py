@@ -2,14 +2,12 @@
 
 import ast
 from collections.abc import Callable
-from contextlib import suppress
 from typing import Any
 
-from checker.compiler.compile_model import ModelCompiler
+from checker.compiler.compile_model import translate
 from checker.compiler.flavours import is_unordered
 from checker.compiler.ir.typing import options
 from checker.frontend.declared import Declaration
-from checker.lang.errors import SpecError
 from checker.lang.type_parts import all_parts
 from checker.lang.types import BoolType, EnumType, FiniteType, IntType, MapType, NoneType, SeqType, SortType
 
@@ -25,9 +23,7 @@ class ExpressionTypes:
         self.refused: list[Callable[..., Any]] = []
         self._types: dict[tuple[object, ...], list[FiniteType]] = {}
         self._tracks_order = declaration.plain
-        compiler = ModelCompiler(declaration)
-        with suppress(SpecError):
-            compiler.program(None)
+        compiler, _ = translate(declaration)
         self.functions = compiler.unit.functions_read()
         # CPython lets a field hold a value of another type until the step ends.
         self._tracks_identities = not _has_identities(*compiler.unit.misfits)

@@ -8,6 +8,9 @@ FIRST_STATES = 300_000
 REACHABLE_STATES = 20_000_000
 """It goes on if its levels suggest that it ends within this many states, which take a few minutes."""
 
+OPTIONAL_STATES = 1_500_000
+"""The same if an unbounded network leaves only deadlock open, or a number seems to grow without end. That takes seconds."""
+
 PYTHON_COST, ESCAPE_COST = 50, 2_000
 """What a state costs if the spec cannot be compiled, and a step that generated code leaves to CPython."""
 

@@ -9,7 +9,7 @@ The budget does not apply if the user chooses how the search runs, with `--no-la
 states or memory, the simulator and the unbounded network still look for a violation.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from math import exp, inf, log
 from typing import Any
 
@@ -61,17 +61,17 @@ class FirstSearch:
         self._trial.budget = limit_states(self._options.budget, states) if self.is_budgeted else None
         return run_check(self._model, self._options, trial=self._trial, meter=self._meter)
 
-    def go_on(self, result: Result) -> Result:
-        """Repeat a search that its budget has stopped with larger ones, for as long as its end seems within reach."""
+    def go_on(self, result: Result, reach: Callable[[], int]) -> Result:
+        """Repeat a search that its budget has stopped with larger ones, while its end seems within `reach` states."""
         states: float = budgets.FIRST_STATES
         while self.is_budgeted and result.stop_reason is StopReason.STATE_LIMIT and result.unfinished:
             levels = result.unfinished.levels
             # If CPython has used up the budget, later states will cost at least what those of the last level did.
             cost = states / levels[-1] if levels and sum(levels) < states else 1
             estimate = max(cost * estimate_states(levels), states + 1)
-            if estimate > budgets.REACHABLE_STATES:
+            if estimate > (most := reach()):
                 break
-            states = min(MARGIN * estimate, MAX_LEAP * states, budgets.REACHABLE_STATES)
+            states = min(MARGIN * estimate, MAX_LEAP * states, most)
             result = self.run(states)
         return result
 

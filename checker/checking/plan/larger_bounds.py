@@ -32,6 +32,7 @@ from attrs import define, evolve
 
 from checker.checking.accepted import is_accepted
 from checker.checking.caveats import add_warnings
+from checker.checking.plan import budgets
 from checker.checking.plan.background import Background, Stop
 from checker.checking.plan.cluster_stages import ClusterStages, build_tables_ahead, simulate_briefly
 from checker.checking.plan.first_search import FirstSearch
@@ -49,7 +50,12 @@ from checker.checking.plan.recheck import (
     format_constants,
 )
 from checker.checking.plan.simulation import can_simulate
-from checker.checking.plan.smaller_instances import check_smaller, warn_of_growth
+from checker.checking.plan.smaller_instances import (
+    check_smaller,
+    list_growing,
+    list_undecided,
+    warn_of_growth,
+)
 from checker.checking.plan.unrun_code import warn_of_unrun_lines, warn_of_untaken_actions
 from checker.checking.plan.walk_stage import WalkStage
 from checker.engine.search.options import CheckOptions
@@ -171,7 +177,7 @@ class _Plan:
         if (violation := self._run(cluster.search_networks)) is not None:
             return violation
         if recheck.first.stopped and not recheck.must_stop():
-            recheck.first = self.search.go_on(recheck.first)
+            recheck.first = self.search.go_on(recheck.first, self._choose_reach)
             if recheck.first.violated or not (recheck.first.stopped or _has_passed(recheck.first)):
                 return recheck.first
             self._announce_first()
@@ -184,6 +190,16 @@ class _Plan:
         searches.prepare()
         stages = searches.search_declared, searches.search_first_round, searches.search_further
         return self._run(*stages) if recheck.properties else None
+
+    def _choose_reach(self) -> int:
+        """Return how many states the first search may have. It gets minutes only if a pass may depend on it."""
+        recheck, unbounded = self.recheck, self.cluster.unbounded
+        if unbounded is None:
+            return budgets.OPTIONAL_STATES if list_growing(recheck) else budgets.REACHABLE_STATES
+        kinds = {prop.kind for prop in list_undecided(recheck, unbounded)}
+        if kinds == {"deadlock"} and recheck.options.properties is None:
+            return budgets.OPTIONAL_STATES
+        return budgets.REACHABLE_STATES if kinds else 0
 
     def _run(self, *stages: Callable[[], Result | None]) -> Result | None:
         for stage in stages:

@@ -25,7 +25,7 @@ from checker.lang.errors import CallError, SpecError
 from checker.lang.model import constants_of
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.result.larger import Larger, WithLarger
-from checker.result.result import Result
+from checker.result.result import PropertyResult, Result
 
 MIN_IN_FLIGHT = 2
 """The capacity to which a lossy network is lowered. Any other network must hold all that a step sends."""
@@ -35,7 +35,7 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
     """Check what the `unbounded` result leaves open, and amend the first result."""
     first = recheck.first
     decided = {prop.name for prop in unbounded.properties} if unbounded is not None else set()
-    left = [prop for prop in recheck.properties if prop.name not in decided]
+    left = list_undecided(recheck, unbounded)
     names = [prop.name for prop in left if prop.kind != "sometimes"]
     smaller = None
     candidates = _list_smaller(recheck.model) if names else ()
@@ -71,10 +71,21 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
         recheck.tried.append(smaller)
 
 
+def list_undecided(recheck: Recheck, unbounded: Result | None) -> list[PropertyResult]:
+    """Return the properties that the result on an `unbounded` network leaves open."""
+    decided = {prop.name for prop in unbounded.properties} if unbounded is not None else set()
+    return [prop for prop in recheck.properties if prop.name not in decided]
+
+
+def list_growing(recheck: Recheck) -> list[str]:
+    """Return the fields whose integers seem to grow without end."""
+    adapter = declare(recheck.model).adapter
+    return [] if adapter is None else adapter.table.list_growing()
+
+
 def warn_of_growth(recheck: Recheck) -> bool:
     """Warn if an integer seems to grow without end, in which case no instance is small enough. Return True if so."""
-    adapter = declare(recheck.model).adapter
-    if names := adapter.table.list_growing() if adapter is not None else []:
+    if names := list_growing(recheck):
         text = (
             f"{', '.join(f'`{name}`' for name in names)} {'keep' if names[1:] else 'keeps'} growing, so no search can "
             "finish. Declare a constant such as `limit: Constant[SearchBound[int]] = 2`, and let the step that raises "

@@ -14,7 +14,7 @@ from typing import Any, cast
 
 import attrs
 
-from checker.compiler.compile_model import ModelCompiler
+from checker.compiler.compile_model import translate
 from checker.compiler.ir.nodes import Every
 from checker.compiler.ir.passes.rewriting import root_expressions
 from checker.compiler.ir.program import Program
@@ -56,8 +56,9 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
     _require_checked_expressions(declaration)
     other = _other_instance(declaration, free)
     share_guesses(declaration, other)
-    compiler = ModelCompiler(other)
-    other_program = compiler.program(None)
+    compiler, other_program = translate(other)
+    if isinstance(other_program, SpecError):
+        raise other_program
     widen_for_stores(declaration, compiler.unit)
     comparison = _Comparison(free)
     for part in ("state", "initial", "actions", "properties", "final", "boundary", "functions"):
