@@ -134,6 +134,7 @@ def small_budgets(monkeypatch):
 @pytest.fixture
 def small_budget(monkeypatch):
     monkeypatch.setattr(budgets, "REACHABLE_STATES", 25)
+    monkeypatch.setattr(budgets, "OPTIONAL_STATES", 25)
 
 
 def test_a_search_that_is_within_reach_keeps_its_counts(monkeypatch):
@@ -142,6 +143,14 @@ def test_a_search_that_is_within_reach_keeps_its_counts(monkeypatch):
     assert (result.exit_code, result.warnings) == (0, ())
     assert result.states == check(Election()).states
     assert result.states.distinct > budgets.FIRST_STATES
+
+
+def test_only_a_search_that_safety_needs_goes_on_for_long(monkeypatch):
+    monkeypatch.setattr(budgets, "FIRST_STATES", 45)
+    monkeypatch.setattr(budgets, "OPTIONAL_STATES", 45)
+    decided, needed = (check(x, larger_bounds=["max_in_flight"]) for x in (Election(), ReadsNetwork()))
+    assert (decided.exit_code, decided.cluster.in_flight) == (0, None)
+    assert (needed.exit_code, needed.states) == (0, check(ReadsNetwork()).states)
 
 
 @pytest.mark.usefixtures("small_budget")

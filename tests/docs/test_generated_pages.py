@@ -25,6 +25,7 @@ BUDGETS = {
     "A default check": [
         (PLAN, "FIRST_STATES", "The first bounded search of a cluster: {} states"),
         (PLAN, "REACHABLE_STATES", "That search, if it is likely to finish: {} states"),
+        (PLAN, "OPTIONAL_STATES", "That search, if no pass depends on it: {} states"),
         (PLAN, "MAX_EFFORT", "The unbounded network: an effort of {} states and computed transitions"),
         (PLAN, "CLAIMED_EFFORT", "The unbounded network, for the main instances: an effort of {}"),
         (PLAN, "MULTIPLE", "Larger instances: {} times the first search, at least {} states"),
