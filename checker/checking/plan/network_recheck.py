@@ -183,7 +183,8 @@ class _NetworkRecheck:
         own, *declared = networks.claimed
         self._check(own, networks.effort)
         self._check_each([*declared, *networks.three])
-        last, raised = networks.claimed[-1], [((), larger) for larger in networks.raised]
+        last = networks.claimed[-1]
+        raised: list[tuple[Larger, Larger]] = [((), larger) for larger in networks.raised]
         if last and not any(name in dict(last) for _, larger in raised for name, _ in larger):
             raised += [(last, larger) for _, larger in raised]
         # An instance with a raised bound takes at least the effort of its base, and mostly several times that. So each may

@@ -7,7 +7,7 @@ Runs of a spec stay within its `@boundary`, and lose no reply to a client. Refin
 to the searches. In an ending, the nodes outside the group are cut off if the network is lossy, and otherwise stay crashed.
 
 - `cluster`, `in_place`: a `Cluster` as the scheduler's nodes, and node classes as much faster ones.
-- `calm`: a second scheduler, for the long runs that those can afford.
+- `calm`: further schedulers, for the long runs that those can afford.
 - `runs`, `progress`, `shortening`: the runs of one instance, its goals in an ending, and delta debugging.
 - `first_messages`: the default capacity of the network.
 

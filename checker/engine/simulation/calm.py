@@ -10,6 +10,7 @@ minority, so that the other nodes take over.
 """
 
 from collections.abc import Sequence
+from itertools import islice
 from random import Random
 
 from checker.engine.simulation.scheduler import Courier, Nodes, Style
@@ -43,6 +44,12 @@ SHARES = (0.2, 0.35, 0.5)
 """Each fault is on with one of these probabilities."""
 
 TURNS, SPLIT_TURNS = (30, 60, 100, 150), (4, 6)
+
+REIGNS, TIMEOUTS = (4, 5), 4
+"""The numbers of leaders in a succession, and the timeouts that each gets to be elected and to replicate."""
+
+CUT_SHORT, RETURNS = (0.9, 0.8, 0.15), 0.7
+"""The probabilities that the first, second and any later leader is cut off, and that the leader before the last returns."""
 
 MIN_AGE = 12
 """How many later messages make one old."""
@@ -110,7 +117,13 @@ class CalmRun(Courier):
         is_request = not timers or chance() < self._rates["request"]
         if is_request and nodes.request(node, self._random):
             self._react(node, len(timers))
-            return
+        else:
+            self._fire(node)
+
+    def _fire(self, node: int) -> None:
+        """Give a node timeouts until one sends something."""
+        nodes, chance = self._nodes, self._random.random
+        timers = nodes.list_timers(node)
         first = int(chance() * len(timers))
         for timer in (*timers[first:], *timers[:first]):
             nodes.fire(node, timer)
@@ -198,4 +211,59 @@ class SplitRun(CalmRun):
             nodes.restart(node)
             self._due += nodes.take_sent()
             self._prod(node)
+            self._settle()
+
+
+class SuccessionRun(CalmRun):
+    """Leaders succeed each other on bare majorities. The early ones get a request to only a minority of the nodes.
+
+    That leaves rival values for one slot, among which each later leader must choose, as in Raft's figure 8. The other
+    schedulers guess from its broadcasts when a node leads. This one waits until it accepts a request.
+    """
+
+    def __init__(self, nodes: Nodes, random: Random) -> None:
+        super().__init__(nodes, random)
+        self._rates |= dict.fromkeys((*FAULTS, "loss"), 0)
+
+    def play(self, turns: Sequence[int] = REIGNS) -> None:
+        """Let one of these numbers of leaders take over."""
+        nodes, random, previous = self._nodes, self._random, self._driver
+        self._due += nodes.take_sent()
+        since = 0
+        for reign in range(random.choice(turns)):
+            others = [node for node in range(nodes.size) if node != self._driver] or [self._driver]
+            returns = previous != self._driver and random.random() < RETURNS
+            previous, self._driver = self._driver, previous if returns else random.choice(others)
+            if reign > 1:
+                self._depose(previous, since)
+            since = max((each.serial for each in self._held), default=0)
+            peers = [node for node in range(nodes.size) if node != self._driver]
+            random.shuffle(peers)
+            if reign == 1:  # it must not hear of the first value
+                peers.sort(key=self._side.__contains__)
+            self._reign(
+                [self._driver, *peers[: nodes.size // 2]],
+                is_cut_short=random.random() < CUT_SHORT[min(reign, 2)],
+            )
+
+    def _depose(self, successor: int, since: int) -> None:
+        """A former leader may not stand again until it has heard of its `successor`, whose first message has no value yet."""
+        news = (x for x in self._held if x.link == (successor, self._driver) and x.serial > since)
+        self._release([*islice(news, 1)], 1)
+
+    def _reign(self, majority: Sequence[int], *, is_cut_short: bool) -> None:
+        nodes, random = self._nodes, self._random
+        for _ in range(TIMEOUTS):
+            self._side = {*majority}
+            self._fire(self._driver)
+            self._settle()
+            if is_cut_short and nodes.request(self._driver, random):
+                self._side = {*majority[: random.randint(1, max(1, len(majority) - 1))]}
+                self._due += nodes.take_sent()
+                self._settle()
+                return
+        if random.random() < 0.5:
+            self._side = {*range(nodes.size)} if random.random() < 0.5 else self._side
+            nodes.request(self._driver, random)
+            self._fire(self._driver)
             self._settle()

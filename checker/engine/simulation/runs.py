@@ -19,7 +19,7 @@ from functools import partial
 from random import Random
 from typing import NamedTuple
 
-from checker.engine.simulation.calm import CalmRun, SplitRun
+from checker.engine.simulation.calm import CalmRun, SplitRun, SuccessionRun
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, SimulatedModel, Trace, Violated
 from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
@@ -64,6 +64,9 @@ HAUNTED_RUNS = 0.3
 SPLIT_SHARE = 0.3
 """The most that the forks of a run get of the steps in place."""
 
+SUCCESSION_SHARE = 0.2
+"""The steps for successions of leaders, as a share of the other steps in place. They come on top of the budget."""
+
 MAX_SETBACKS = 4
 """Maximum number of exceptions that are followed up, and of traces that turn out to need a duplicate."""
 
@@ -92,7 +95,9 @@ class Runs:
     ) -> None:
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
         self._watch = Watch(instance) if in_place else None
-        self.count = self._whole_count = self._whole_steps = self._in_place_steps = self._split_steps = 0
+        self.count = self._whole_count = self._whole_steps = self._in_place_steps = self._split_steps = (
+            self._succession_steps
+        ) = 0
         self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
@@ -114,6 +119,12 @@ class Runs:
 
     def take(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
         """Take the next run."""
+        if (
+            self._watch
+            and self.instance.model.requests
+            and self._succession_steps < SUCCESSION_SHARE * self._in_place_steps
+        ):
+            return self._take_succession(seed)
         self.count += 1
         share = WHOLE_SHARE_WITH_GOALS if self._goals or self._lemmas else WHOLE_SHARE
         if self._watch and self._whole_steps > share * self.cost:
@@ -159,6 +170,21 @@ class Runs:
             self._play_in_place(instance, start, play, random, is_haunted=is_haunted)
         except Violated as violation:
             return self._follow_up(instance, violation, random)
+        return None
+
+    def _take_succession(self, seed: str) -> Violated | None:
+        random = Random(f"{seed} succession {self._succession_steps}")
+        start, before = self.instance.start(random), (self._in_place_steps, self._split_steps)
+        is_haunted = bool(start) and len(start[0].world.nodes) > 3
+        instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance
+        try:
+            if start:
+                self._play_in_place(instance, start, partial(_succeed, random), random, is_haunted=is_haunted)
+        except Violated as violation:
+            return self._follow_up(instance, violation, random)
+        finally:
+            self._succession_steps += max(TURNS[1], self._in_place_steps - before[0])
+            self._in_place_steps, self._split_steps = before
         return None
 
     def _play_in_place(
@@ -296,6 +322,10 @@ def _branch(instance: SimulatedModel, trace: Trace, count: int, random: Random) 
     for _ in range(count):
         with suppress(Flooded):
             Run(ClusterNodes(instance, trace, instance.model.requests), random).play(TURNS[:1])
+
+
+def _succeed(random: Random, nodes: Nodes) -> None:
+    SuccessionRun(nodes, random).play()
 
 
 def _split(message: Message, random: Random, nodes: Nodes) -> None:

@@ -91,6 +91,32 @@ def test_a_deep_mistake_is_found_and_replayed(cls):
     assert len(result.violated[0].trace.steps) < 90
 
 
+class KeepsOldBallots(multi_paxos.Server):
+    def lead_if_promised(self) -> None:
+        reported = list(self.reported)
+        super().lead_if_promised()
+        if self.role == "leader":
+            self.accepted = reported
+
+
+class CountsOldAccepted(multi_paxos.Server):
+    def count_accepted(self, m: multi_paxos.Accepted, acceptor: NodeId) -> None:
+        super().count_accepted(multi_paxos.Accepted(self.promised, m.slot), acceptor)
+
+
+@frozen
+class PaxosKeepsOldBallots(multi_paxos.MultiPaxos, System[KeepsOldBallots]): ...
+
+
+@frozen
+class PaxosCountsOldAccepted(multi_paxos.MultiPaxos, System[CountsOldAccepted]): ...
+
+
+@pytest.mark.parametrize("cls", [PaxosKeepsOldBallots, PaxosCountsOldAccepted])
+def test_a_mistake_that_needs_rival_values_for_a_slot_is_found(cls):
+    assert simulate(cls(), seed=3)[1].refuted[0] in ("agreement", "learners_agree")
+
+
 class CountsOldVote(raft.Server):
     def count_vote(self, m: raft.Vote, voter: NodeId) -> None:
         super().count_vote(raft.Vote(self.current_term), voter)
