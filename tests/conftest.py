@@ -56,6 +56,11 @@ def pytest_collection() -> Iterator[None]:
         gc.enable()
 
 
+def pytest_sessionfinish() -> None:
+    """Pytest ends with five full collections, which take a second in each of CI's many processes."""
+    gc.freeze()
+
+
 Report = pytest.TestReport | pytest.CollectReport
 
 

@@ -188,6 +188,7 @@ def sources() -> Iterator[tuple[str, bytes]]:
     root = Path(ROOT)
     omitted = [root / "checker" / package for package in OMITTED_PACKAGES]
     files = [file for file in (root / "checker").rglob("*.py") if not any(map(file.is_relative_to, omitted))]
+    files += (root / "checker" / "lang").glob("*.toml")
     files += [*(root / "specs").rglob("*.py"), *(root / "specs" / "runs").glob("*" + SUFFIX)]
     stand_in_folder = Path(stand_ins.__file__).parent
     for file in files:

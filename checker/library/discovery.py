@@ -175,7 +175,7 @@ def _find_by_importing(spec: str) -> type[Model[Any]]:
         "call/unknown-spec",
         f"there is no spec `{spec}` in the library",
         why="A spec is an id that `quorate list` shows, or path/to/file.py[:ClassName].",
-        instead=suggestion(spec, models),
+        instead=suggestion(spec, [reference] if (reference := f"reference-{spec}") in models else models),
         at=on_command_line(spec),
     )
 
