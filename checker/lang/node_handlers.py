@@ -560,7 +560,7 @@ def _assign_roles(order: Iterable[NodeId], roles: Iterable[int]) -> Map[NodeId, 
 
 
 def _in_order(nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:
-    """Order nodes by name. That breaks symmetry, so `checks.node_classes` lets no checked code reach this."""
+    """Order nodes by name. That breaks symmetry, which `named_members` reports if checked code may reach this."""
     return tuple(sorted(nodes, key=order))
 
 

@@ -6,9 +6,10 @@ from quorate import Model, action, always, frozen, initial
 from checker.compiler.compile_model import ModelCompiler, compile_model
 from checker.compiler.translations import translating_once
 from checker.engine.declare import declare
+from checker.engine.reference.system import ReferenceSystem
 from checker.engine.symmetry.named_members import find_named_sorts, order_dependent_choices
 from checker.frontend.reader import declare_written
-from specs.reference.two_phase_commit import ReferenceTwoPhaseCommit
+from specs.reference.two_phase_commit import Coordinator, ReferenceTwoPhaseCommit
 from tests.one_search import check
 
 ALLOWS_ON = True
@@ -56,3 +57,22 @@ def test_the_symmetry_of_roles_needs_no_translation(monkeypatch):
     declaration = declare_written(ReferenceTwoPhaseCommit())
     monkeypatch.delattr(ModelCompiler, "program")
     assert (find_named_sorts(declaration, ()), order_dependent_choices(declaration)) == ({}, ())
+
+
+def starts_as_coordinator(model, node) -> bool:
+    return isinstance(model.boot(node), Coordinator)
+
+
+@frozen
+class Boots(ReferenceTwoPhaseCommit):
+    @always
+    def roles_are_canonical(self, w) -> bool:
+        return all(starts_as_coordinator(self, n) == isinstance(s, Coordinator) for n, s in w.nodes.items())
+
+
+def test_code_that_reaches_the_canonical_roles_has_no_symmetry():
+    declaration = declare_written(Boots())
+    predicates = ReferenceSystem(declaration).predicates(["roles_are_canonical"])
+    assert ["calls `boot`" in str(use) for use in find_named_sorts(declaration, predicates).values()] == [
+        True
+    ]

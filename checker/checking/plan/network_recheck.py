@@ -11,7 +11,6 @@ because each node is checked on its own. `remember` is fastest if it only change
 import sys
 from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
-from math import inf
 
 from attrs import Factory, define, evolve, frozen
 
@@ -37,9 +36,6 @@ from checker.lang.errors import CallError, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.larger import AttemptStatus, Larger, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
-
-GROWTH = 3
-"""A raised bound that is reached multiplies the effort by 2.3 to over 4 in the references."""
 
 
 def try_unbounded(subject: Subject, options: CheckOptions) -> Result | None:
@@ -174,7 +170,6 @@ class _NetworkRecheck:
         self._searches = _UnboundedSearches(self._efforts)
         self._names = [name for name, kind in kinds.items() if kind not in ("temporal", "deadlock")]
         self._reasons: set[Diagnostic] = set()
-        self._needed: dict[Larger, int] = {}  # the effort of each search that has finished
         if obstacle := self._find_obstacle():
             self._refuse((), obstacle)
 
@@ -182,18 +177,16 @@ class _NetworkRecheck:
         networks, outcome = self._networks, self._outcome
         own, *declared = networks.claimed
         self._check(own, networks.effort)
+        own_effort = networks.effort - self._efforts.left
         self._check_each([*declared, *networks.three])
-        last = networks.claimed[-1]
-        raised: list[tuple[Larger, Larger]] = [((), larger) for larger in networks.raised]
-        if last and not any(name in dict(last) for _, larger in raised for name, _ in larger):
-            raised += [(last, larger) for _, larger in raised]
-        # An instance with a raised bound takes at least the effort of its base, and mostly several times that. So each may
-        # use all that is left, and none starts that could not finish.
+        last, raised = networks.claimed[-1], list(networks.raised)
+        is_finished = any(each.constants == last and each.outcome == "holds" for each in outcome.tried)
+        if last and is_finished and not any(name in dict(last) for larger in raised for name, _ in larger):
+            raised += [(*last, *larger) for larger in raised]
+        # No instance with raised bounds can do with much less effort than the model's own.
         self._efforts.left = networks.raised_effort
-        for base, larger in raised:
-            is_affordable = GROWTH * self._needed.get(base, inf) <= self._efforts.left
-            if is_affordable and (*base, *larger) not in networks.claimed:
-                self._check((*base, *larger), self._efforts.left)
+        affordable = networks.raised_effort // max(1, own_effort // 2)
+        self._check_each([larger for larger in raised if larger not in networks.claimed][:affordable])
         return outcome
 
     def _check_each(self, instances: Sequence[Larger]) -> None:
@@ -214,7 +207,6 @@ class _NetworkRecheck:
         model = valid_instance(check.model, larger)
         if model is None:
             return
-        before = self._efforts.left
         try:
             options = check.options_for(self._names, larger)
             with self._tracer.monitoring():
@@ -236,8 +228,6 @@ class _NetworkRecheck:
                 outcome.violation = result
             else:
                 self._record(larger, result)
-                if not result.stopped:
-                    self._needed[larger] = before - self._efforts.left
 
     def _refuse(self, larger: Larger, reason: str) -> None:
         self._add_note(larger, Diagnostic(NoteCode.BOUNDED_NETWORK, f"the network stays bounded: {reason}."))

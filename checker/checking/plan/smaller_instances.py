@@ -87,8 +87,8 @@ def warn_of_growth(recheck: Recheck) -> bool:
     """Warn if an integer seems to grow without end, in which case no instance is small enough. Return True if so."""
     if names := list_growing(recheck):
         text = (
-            f"{', '.join(f'`{name}`' for name in names)} {'keep' if names[1:] else 'keeps'} growing, so no search can "
-            "finish. Declare a constant such as `limit: Constant[SearchBound[int]] = 2`, and let the step that raises "
+            f"{', '.join(f'`{name}`' for name in names)} {'keep' if names[1:] else 'keeps'} growing, so the search may "
+            "never end; --no-larger-bounds runs it without a limit. Or declare a constant such as `limit: Constant[SearchBound[int]] = 2`, and let the step that raises "
             "the number do nothing once it has reached `self.limit`. The simulator will still go beyond it."
         )
         recheck.warnings.append(Diagnostic(WarningCode.ENDLESS_GROWTH, text))
@@ -151,7 +151,7 @@ def _warn(names: Sequence[str], smaller: WithLarger | None, *, has_claims: bool)
     listed, verb = ", ".join(f"`{name}`" for name in names), "were" if names[1:] else "was"
     scope = f"checked only with {format_constants(smaller.constants)}" if smaller else "not checked"
     text = (
-        f"{listed} {verb} {scope}. That needs the bounded search, which is out of reach with the model's own constants. "
+        f"{listed} {verb} {scope}. That needs the bounded search, which is too large for a default check with the model's own constants. "
         "--no-larger-bounds runs it without a limit."
     )
     is_gap = has_claims and smaller is None

@@ -52,6 +52,13 @@ REVEALING_ATTRIBUTES = {
 }  # fmt: skip
 """Attributes that expose the name of a sort's member, or the members of a sort."""
 
+BOOTING = {
+    "boot", "boots", "_boot_nodes", "first_sends", "recover",
+    "getattr", "attrgetter", "methodcaller", "__getattribute__",
+}  # fmt: skip
+"""The names through which a spec's own code can reach `boot`. With roles or an ordering, that method sorts the nodes by
+name. The environment then never calls it, although the walk gets there by the names of overridden methods.
+"""
 
 HEAP_TYPE_FLAG = 1 << 9
 """The flag of types created by a class statement (Py_TPFLAGS_HEAPTYPE)."""
@@ -106,9 +113,13 @@ def order_dependent_choices(declaration: Declaration) -> tuple[str, ...]:
 
 @once_per_class
 def _may_choose(declaration: Declaration) -> bool:
-    finder = MemberUseFinder.of(declaration)
-    _walk_actions(finder, declaration)
-    return bool(finder.choices)
+    return bool(_walk_without_types(declaration, lambda finder: _walk_actions(finder, declaration)).choices)
+
+
+def _walk_without_types(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) -> MemberUseFinder:
+    walk(finder := MemberUseFinder.of(declaration))
+    finder.report_boot()
+    return finder
 
 
 def _walk_actions(finder: MemberUseFinder, declaration: Declaration) -> None:
@@ -127,8 +138,7 @@ def _walk_actions(finder: MemberUseFinder, declaration: Declaration) -> None:
 
 def _analyse(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) -> MemberUseFinder:
     """Walk a model. If types might clear some of the findings, compile it, and walk it again with the types."""
-    first = MemberUseFinder.of(declaration)
-    walk(first)
+    first = _walk_without_types(declaration, walk)
     if not first.needs_types or first.models > 1:  # an abstract model may call a helper with other types
         return first
     from checker.compiler.expression_types import ExpressionTypes  # most models never need this import
@@ -152,6 +162,7 @@ def _analyse(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) 
             parameters |= {p.name: p.type for p in getattr(method, "parameters", ())}
             second.known[written] = KnownValues(written, parameters=parameters)
     walk(second)
+    second.report_boot()
     return second
 
 
@@ -188,6 +199,8 @@ class MemberUseFinder(Walker):
         self.needs_types = False
         """True if a finding may only be due to an unknown type."""
         self.models = 0
+        self._sorting_boots: dict[FunctionType, Origin] = {}
+        self._may_call_boot = False
         self._fields: dict[str, Types] = {}
 
     @classmethod
@@ -214,6 +227,15 @@ class MemberUseFinder(Walker):
     def inspect(self, value: Any, root: str) -> None:
         """Walk a function or another value; `root` describes it in messages."""
         self.walk(value, Origin(root))
+
+    def report_boot(self) -> None:
+        """After a walk, record that the spec may call a `boot` that sorts the nodes by name."""
+        for function, origin in self._sorting_boots.items() if self._may_call_boot else ():
+            if not self._known_in(function).is_uncalled:
+                self.needs_types = True
+                self.choices[str(self._add(Sort, "calls `boot`, which sorts the nodes by name", origin))] = (
+                    None
+                )
 
     def _add(self, sort: type[Sort], how: str, origin: Origin) -> MemberUse:
         at = f" ({basename(origin.at.file)}:{origin.at.line})" if origin.at else ""
@@ -252,6 +274,12 @@ class MemberUseFinder(Walker):
         if not is_user_function(function):
             return
         code = function.__code__
+        if not source.is_generated(code.co_filename):
+            self._may_call_boot |= any(
+                not BOOTING.isdisjoint(each.co_names) for each in source.nested_code(code)
+            )
+        elif "in_order" in code.co_names:
+            self._sorting_boots[function] = origin
         for line in scan(code).format_lines:
             if self._may_format_identity(function, line):
                 self._add(Sort, "formats a value as a string", origin.in_line(function, line))
