@@ -12,7 +12,7 @@ class State(Shared):
 
 
 @frozen
-class Locking(Model[State]):
+class Locking(Model[State]):  # quorate: accept[no-expiry]
     clients: Size[Client] = 4
 
     @process
