@@ -158,7 +158,7 @@ class Simulation:
         return None
 
     def _reduce_nodes(self, finder: _Subject, result: Result) -> Result:
-        """Give each smaller size twice the runs that a violation has needed, since its trace is easier to read."""
+        """Give each smaller size twice the runs that a violation has needed, since a trace with fewer nodes is easier to read."""
         steps = min(max(2 * finder.runs.cost, FEWER_NODES_STEPS[0]), FEWER_NODES_STEPS[1])
         smaller = (x for x in self._subjects if x.setting.nodes < finder.setting.nodes and x.setting.is_meant)
         with suppress(SpecError, OutOfBudget):  # the violation stands
@@ -167,9 +167,7 @@ class Simulation:
                     not (each.is_done or each.setting.numbers or self._meter.over) and each.runs.cost < steps
                 ):
                     if (other := self._run_once(each, is_suspect=False)) is not None:
-                        if other.refuted == result.refuted:
-                            return other
-                        break
+                        return other
         return result
 
     def screen_goals(self, steps: int) -> dict[str, int]:
