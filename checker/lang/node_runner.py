@@ -10,7 +10,7 @@ at a time, so entries are shared, the earlier state stays as it was, and no two 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, partial
 from itertools import chain
-from operator import methodcaller
+from operator import eq, methodcaller
 from typing import Any, get_args, get_origin
 
 from checker.lang.hints import field_hints, memoize, strip_annotated
@@ -36,6 +36,9 @@ Step = tuple[Any, list[Any]]
 
 Calls = Sequence[tuple[Callable[..., None], bool]]
 """The methods that handle an event, each with whether it takes the sender."""
+
+IsReady = Callable[[Any, Any], bool]
+"""Whether a field needs no conversion, given its values after and before a step."""
 
 
 class Runners:
@@ -92,7 +95,7 @@ class Runner:
         self._code, self._every, self._fixed = part.code, model.every, tuple(fixed_fields(part.code))
         self._copiers, self._converters = _plan_fields(part.code, converts) if copies else ((), ())
         self._hints = _find_hints(tuple(each.code for each in parts_of(type(model))))
-        self._immutable = {cls for cls, hint in self._hints.items() if _is_immutable(hint)}
+        self._immutable = {cls for cls, hint in self._hints.items() if not is_mutable_hint(hint)}
         if not copies:  # a `set` field that is sent in place of a frozenset would change after the step
             self._immutable -= {
                 x for x in self._immutable if any(y is frozenset for y, _, _ in hints_in(self._hints[x]))
@@ -120,7 +123,8 @@ class Runner:
 
     def _define_effects(self, model: Any, running: Any, converts: bool) -> dict[str, Any]:
         """Return methods that skip the checks and copies where those cannot matter, and else call the usual ones."""
-        immutable, every = self._immutable, self._every
+        immutable, every = {cls for cls in self._immutable if not may_convert(self._hints[cls])}, self._every
+        converters = {cls: find_converter(hint) for cls, hint in self._hints.items()}
         sendable = immutable.intersection(*(handled_types(x.code, "message") for x in parts_of(type(model))))
         replies = immutable.intersection(replies_of(self._code))
         setting = {
@@ -131,12 +135,10 @@ class Runner:
         cancelling = {name: CancelTimer(name) for name in setting}
 
         def convert(value: Any) -> Any:
-            is_ready = type(value) in immutable or not converts
-            return (
-                value
-                if is_ready
-                else seal(find_converter(self._hints.get(type(value), type(value)))(value, every))
-            )
+            if (cls := type(value)) in immutable or not converts:
+                return value
+            converted = (converters.get(cls) or find_converter(cls))(value, every)
+            return converted if cls in self._immutable else seal(converted)
 
         def send(node: Any, to: Any, message: Any) -> None:
             if type(message) not in sendable or to is None:
@@ -247,8 +249,8 @@ class Runner:
             fields = {name: getattr(node, name) for name in stored}
         for name in self._fixed:
             fields[name] = stored[name]
-        for name, ready, convert in self._converters:
-            if type(fields[name]) is not ready:
+        for name, is_ready, convert in self._converters:
+            if not is_ready(fields[name], stored[name]):
                 fields[name] = convert(fields[name], self._every)
         after = object.__new__(type(state))
         after.__dict__ = fields
@@ -258,19 +260,23 @@ class Runner:
 @memoize
 def _plan_fields(
     code: type[Any], converts: bool
-) -> tuple[Sequence[tuple[str, Callable[[Any], Any]]], Sequence[tuple[str, Any, Converter]]]:
-    """Return how to copy each mutable field before a step, and how to convert it afterwards, unless it has some class."""
-    copiers, converters = [], list[tuple[str, Any, Converter]]()
+) -> tuple[Sequence[tuple[str, Callable[[Any], Any]]], Sequence[tuple[str, IsReady, Converter]]]:
+    """Return how to copy each mutable field before a step, and how to convert it afterwards."""
+    copiers, converters = [], list[tuple[str, IsReady, Converter]]()
     for name, hint in field_hints(code).items():
         cls, parts = get_origin(bare := strip_annotated(hint)), get_args(bare)
         if cls in (list, set, dict) and all(map(_is_immutable, parts)):
             copiers.append((name, cls if converts else methodcaller("copy")))
             if converts and cls is set:
-                converters.append((name, set, find_converter(hint)))
+                converters.append((name, lambda value, _: type(value) is set, find_converter(hint)))
+        elif converts and cls is list and parts and not any(map(is_mutable_hint, parts)):
+            # The stored entries are converted, and no dict equals a `Map`.
+            copiers.append((name, list))
+            converters.append((name, eq, find_converter(hint)))
         elif not _is_immutable(hint) and name not in fixed_fields(code):
             copiers.append((name, copy_value))
             if converts and may_convert(hint):
-                converters.append((name, None, find_converter(hint)))
+                converters.append((name, lambda *_: False, find_converter(hint)))
     return copiers, converters
 
 

@@ -6,7 +6,7 @@ from functools import cached_property
 from random import Random
 
 import pytest
-from quorate import BaseNode, NodeId, Send, System, frozen, on_message, on_request, on_timer
+from quorate import BaseNode, Map, NodeId, Send, System, frozen, on_message, on_request, on_timer
 
 from checker.engine.simulation.cluster import SimulatedModel
 from checker.frontend.reader import declare_written
@@ -28,6 +28,11 @@ class Items:
     items: list[int]
 
 
+@dataclass(frozen=True)
+class Sizes:
+    sizes: Map[NodeId, int]
+
+
 @dataclass
 class Cell:
     value: int
@@ -42,6 +47,8 @@ class Sharer(BaseNode):
     cells: list[Cell] = []
     waiting: set[NodeId] = set()
     queue: dict[int, int] = {}
+    sizes: dict[NodeId, int] = {}
+    log: list[Sizes] = []
 
     @cached_property
     def size(self) -> int:
@@ -56,6 +63,14 @@ class Sharer(BaseNode):
         self.queue[request.value] = self.queue.pop(request.value, 0)
         self.groups = dict.fromkeys(self.peers, self.first[:2])
         self.cells = [Cell(self.size)] * 2
+        self.sizes = dict.fromkeys(self.nodes, request.value)
+        self.log = [*self.log[-1:], Sizes(self.sizes)]  # a dict in the place of a `Map`
+        self.broadcast(self.log[-1])
+
+    @on_message
+    def note(self, m: Sizes, sender: NodeId) -> None:
+        self.sizes[sender] = m.sizes[sender] + 1
+        self.log[:1] = [m]
 
     @on_timer
     def grow(self) -> None:

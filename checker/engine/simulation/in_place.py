@@ -83,12 +83,26 @@ class Watch:
         self.remembers = cls.remember is not Cluster.remember
         self.guards_timers = cls.may_fire is not Cluster.may_fire
         self.invariants = [
-            (holds, frozenset(["operations"] if hasattr(holds, DECLARED) else find_reads(declaration, holds)))
+            (_skip_known_histories(holds), frozenset(["operations"]))
+            if hasattr(holds, DECLARED)
+            else (holds, frozenset(find_reads(declaration, holds)))
             for holds in invariants
         ]
         self.records = bool(list_consistency_models(cls))
         others = find_reads(declaration, *self.step_properties, *self.boundary, cls.may_fire)
         self.reads = frozenset(others).union(*(reads for _, reads in self.invariants))
+
+
+def _skip_known_histories(holds: Callable[..., bool]) -> Callable[..., bool]:
+    """A consistency model reads only the operations, and most of those recur: within a run, and as the start of others."""
+    verdicts: dict[Any, bool] = {}
+
+    def check(model: Any, world: Any) -> bool:
+        if (verdict := verdicts.get(world.operations)) is None:
+            verdict = verdicts[world.operations] = holds(model, world)
+        return verdict
+
+    return check
 
 
 class InPlaceNodes:
