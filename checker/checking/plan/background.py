@@ -46,7 +46,7 @@ def owning_process(is_owned: bool) -> Iterator[None]:
 
 
 NICENESS = 5
-"""The search that the plan is waiting for comes first."""
+"""The search that the plan is waiting for comes first, along with a stage whose finding would end it."""
 
 POLL_S = 0.1
 
@@ -221,7 +221,7 @@ class Background:
             interrupts: list[object] = []
             signal.signal(signal.SIGINT, lambda *_: interrupts.append(None))
             signal.signal(signal.SIGUSR1, _exit_child)
-            os.nice(NICENESS)
+            os.nice(NICENESS if is_finding is None else 0)
             watchdog.alive.clear()
             watching = watchdog.Watchdog(
                 self.check.seconds_left(), lambda: bool(interrupts) or os.getppid() != parent

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import CancelledError
 from contextlib import suppress
+from math import inf
 from pathlib import Path
 
 from attrs import evolve
@@ -23,6 +24,9 @@ from checker.lang.errors import CallError
 
 LONG_SEARCH_S = 1.0
 """Duration of a search on a quick library after which the optimised build starts."""
+
+SHORT_SEARCH_STATES = 2_000_000
+"""A search that is limited to this many states ends at about the time when the optimised build would."""
 
 MANY_SEARCHES_S = 5.0
 """Total duration of searches on one quick library after which the next search waits for the optimised build.
@@ -79,7 +83,8 @@ class BackgroundBuild:
     def poll(self) -> None:
         """Start the build when it is due. Raises Superseded if it is done and a restart has time to catch up."""
         seconds = time.monotonic() - self._began
-        if self._thread.ident is None and seconds >= LONG_SEARCH_S:
+        may_be_long = (self._meter.budget.max_states or inf) > SHORT_SEARCH_STATES
+        if self._thread.ident is None and may_be_long and seconds >= LONG_SEARCH_S:
             self._thread.start()
         if self._path is not None:
             left = self._meter.seconds_left()

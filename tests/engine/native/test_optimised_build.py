@@ -104,6 +104,12 @@ def test_a_failed_build_does_not_end_the_search(monkeypatch: pytest.MonkeyPatch)
         finish(build)
 
 
+def test_a_search_with_a_small_budget_starts_no_build() -> None:
+    with BackgroundBuild(SOURCE, Meter(Budget(max_states=1_000_000))) as build:
+        build.poll()
+        assert build._thread.ident is None
+
+
 def test_a_search_restarts_only_if_it_has_time_to_catch_up() -> None:
     with BackgroundBuild(SOURCE, Meter(Budget(timeout_s=0))) as build:
         finish(build)
