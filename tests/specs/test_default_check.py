@@ -1,6 +1,7 @@
-"""A default check catches each broken variant at the constants of its correct protocol.
+"""A default check passes each reference, and catches each broken variant at the constants of its correct protocol.
 
-Those are the constants that a user gets who makes the same mistake. `test_models.py` covers the variants that change none.
+Those are the constants that a user gets who makes the same mistake. Outside the references, `test_models.py` covers the
+variants that change none.
 """
 
 from typing import Any
@@ -10,6 +11,7 @@ from quorate import frozen
 
 from checker.frontend.constants import defaults_of
 from checker.library.discovery import find, is_broken, library, variant_of
+from checker.library.references import list_references
 from tests.one_search import check
 
 MISTAKEN_CONSTANTS = {
@@ -46,7 +48,15 @@ VARIANTS = {
     entry.id: constants
     for entry in library()[0]
     if (constants := find_protocol_constants(entry.id, entry.cls))
+    or (is_broken(entry.cls) and ".specs.reference." in f".{entry.cls.__module__}")
 }
+
+
+@pytest.mark.parametrize("spec", [reference.spec for reference in list_references()])
+def test_reference_passes(spec: str) -> None:
+    result = check(find(spec)(), larger_bounds=True)
+    assert (result.exit_code, result.gaps) == (0, ())
+    assert all(prop.holds for prop in result.properties)
 
 
 @pytest.mark.parametrize("spec", VARIANTS)
