@@ -23,7 +23,12 @@ from tests.benchmarks.table import head, row
 @contextmanager
 def raft(folder: Path) -> Iterator[Store]:
     """Run three nodes of `reference-raft` with the default settings."""
-    make(folder, NODES, SPEC, begin=partial(prepare("reference-raft", (), NODES).install, folder, {}))
+    make(
+        folder,
+        NODES,
+        SPEC,
+        begin=partial(prepare("reference-raft", (), NODES).install, folder, {}, records={}),
+    )
     try:
         local.start(folder, settings.read(folder), NODES)
         yield find_leader(folder)
