@@ -123,10 +123,12 @@ class Runner:
 
     def _define_effects(self, model: Any, running: Any, converts: bool) -> dict[str, Any]:
         """Return methods that skip the checks and copies where those cannot matter, and else call the usual ones."""
-        immutable, every = {cls for cls in self._immutable if not may_convert(self._hints[cls])}, self._every
-        converters = {cls: find_converter(hint) for cls, hint in self._hints.items()}
-        sendable = immutable.intersection(*(handled_types(x.code, "message") for x in parts_of(type(model))))
-        replies = immutable.intersection(replies_of(self._code))
+        shareable = {cls for cls in self._immutable if not may_convert(self._hints[cls])}
+        converter_for: Callable[[Any], Converter] = cache(
+            lambda cls: find_converter(self._hints.get(cls, cls))
+        )
+        sendable = shareable.intersection(*(handled_types(x.code, "message") for x in parts_of(type(model))))
+        replies = shareable.intersection(replies_of(self._code))
         setting = {
             name: SetTimer(name)
             for name in timers_of(self._code)
@@ -135,9 +137,9 @@ class Runner:
         cancelling = {name: CancelTimer(name) for name in setting}
 
         def convert(value: Any) -> Any:
-            if (cls := type(value)) in immutable or not converts:
+            if (cls := type(value)) in shareable or not converts:
                 return value
-            converted = (converters.get(cls) or find_converter(cls))(value, every)
+            converted = converter_for(cls)(value, self._every)
             return converted if cls in self._immutable else seal(converted)
 
         def send(node: Any, to: Any, message: Any) -> None:
@@ -265,7 +267,7 @@ def _plan_fields(
     copiers, converters = [], list[tuple[str, IsReady, Converter]]()
     for name, hint in field_hints(code).items():
         cls, parts = get_origin(bare := strip_annotated(hint)), get_args(bare)
-        if cls in (list, set, dict) and all(map(_is_immutable, parts)):
+        if cls in (list, set, dict) and all(map(_is_shareable, parts)):
             copiers.append((name, cls if converts else methodcaller("copy")))
             if converts and cls is set:
                 converters.append((name, lambda value, _: type(value) is set, find_converter(hint)))
@@ -273,7 +275,7 @@ def _plan_fields(
             # The stored entries are converted, and no dict equals a `Map`.
             copiers.append((name, list))
             converters.append((name, eq, find_converter(hint)))
-        elif not _is_immutable(hint) and name not in fixed_fields(code):
+        elif not _is_shareable(hint) and name not in fixed_fields(code):
             copiers.append((name, copy_value))
             if converts and may_convert(hint):
                 converters.append((name, lambda *_: False, find_converter(hint)))
@@ -294,5 +296,6 @@ def _find_hints(codes: tuple[type[Any], ...]) -> dict[type[Any], Any]:
     return hints
 
 
-def _is_immutable(hint: Any) -> bool:
+def _is_shareable(hint: Any) -> bool:
+    """True if a value needs neither a copy nor a conversion."""
     return not (is_mutable_hint(hint) or may_convert(hint))
