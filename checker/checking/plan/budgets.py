@@ -28,6 +28,9 @@ STEPS_PER_STATE, MIN_STEPS = 20, 10_000
 BRIEF_STEPS = 3_000
 """The budget of the runs that come before anything is compiled. They take about as long as the search in Python."""
 
+COMPILED_STEPS, FIRST_STEPS = 5_000, 800
+"""An instance whose share is at least the first number is compiled, once CPython has spent the second."""
+
 FEWER_NODES_STEPS = 500, 4_000
 """The least and the most that each smaller size gets to show a violation that has been found with more nodes."""
 

@@ -88,7 +88,8 @@ def _simulate(check: Check, names: Sequence[str], free: Free, steps: int) -> Sim
     simulation = Simulation(check.model, names, check.goals, options, free)
     tracer = trace(list_statements(type(check.model)))
     with tracer.monitoring():
-        violation = simulation.run(steps)
+        if (violation := simulation.run(steps)) is None:
+            simulation.repeat_novel_runs(lambda: not tracer.unrun or check.must_stop())
     return Simulated(
         violation,
         simulation.list_attempts(),

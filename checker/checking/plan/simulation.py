@@ -22,7 +22,9 @@ from typing import Any
 from attrs import define, evolve
 
 from checker.checking.plan.budgets import (
+    COMPILED_STEPS,
     FEWER_NODES_STEPS,
+    FIRST_STEPS,
     IN_PLACE_SUSPICION,
     IN_PLACE_WEIGHTS,
     NUMBERS_WEIGHT,
@@ -44,8 +46,9 @@ from checker.checking.plan.simulated_traces import Reporter, Unconfirmed
 from checker.engine.search.budget import INTERRUPTED
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
-from checker.engine.simulation.cluster import MAX_IN_FLIGHT, MAX_VALUES, RAISES, SimulatedModel, Violated
+from checker.engine.simulation.cluster import MAX_VALUES, RAISES, SimulatedModel, Violated
 from checker.engine.simulation.in_place import can_run_in_place
+from checker.engine.simulation.library import MAX_IN_FLIGHT
 from checker.engine.simulation.runs import Runs, Stalled
 from checker.frontend.declared import Property
 from checker.frontend.reader import declare_written, has_processes
@@ -143,6 +146,7 @@ class Simulation:
                 break
             if spent < steps * (suspicion if is_suspect else 1):
                 finder = min(active, key=lambda each: each.runs.cost / each.share)
+                self._compile_if_worthwhile(finder, steps * finder.share / sum(x.share for x in active))
                 if (result := self._run_once(finder, is_suspect=is_suspect)) is not None:
                     return self._reduce_nodes(finder, result) if self._shortens else result
             elif raising and raising.runs.error:
@@ -156,6 +160,17 @@ class Simulation:
         ):
             self._warn_of_broken_proof(subject)
         return None
+
+    def _compile_if_worthwhile(self, subject: _Subject, steps: float) -> None:
+        """The first runs in CPython find the shallow mistakes, and show which values the guessed types need."""
+        if steps >= COMPILED_STEPS and subject.runs.cost >= FIRST_STEPS and self._options.engine != "python":
+            subject.runs.compile()
+
+    def repeat_novel_runs(self, is_done: Callable[[], bool]) -> None:
+        """Let CPython run the lines that only compiled code has run, until it `is_done`."""
+        for each in self._subjects:
+            with suppress(TooManyValues):
+                each.runs.instance.declaration.guard.call(each.runs.repeat_novel_runs, is_done)
 
     def _reduce_nodes(self, finder: _Subject, result: Result) -> Result:
         """Give each smaller size twice the runs that a violation has needed, since a trace with fewer nodes is easier to read."""
@@ -239,7 +254,7 @@ class Simulation:
     def list_attempts(self) -> list[WithLarger]:
         """Return what has been covered in each setting."""
         attempts = []
-        for each in (x for x in self._subjects if x.runs.instance.has_started and not x.setting.numbers):
+        for each in (x for x in self._subjects if x.runs.instance.starts and not x.setting.numbers):
             sample = Sample(self._options.seed or 0, each.runs.count, each.runs.steps, 0, each.setting.nodes)
             attempts.append(WithLarger(each.setting.constants, "sampled", sample=sample))
         return attempts

@@ -17,10 +17,10 @@ def copy_library(path: Path) -> Path:
     return Path(shutil.copyfile(path, name))
 
 
-def load(path: Path) -> ctypes.CDLL:
+def load(path: Path, loader: type[ctypes.CDLL] = ctypes.CDLL) -> ctypes.CDLL:
     """Load a shared library. Raises CallError on failure."""
     try:
-        return ctypes.CDLL(str(path))
+        return loader(str(path))
     except OSError as error:
         raise CallError(
             "native/cannot-load",

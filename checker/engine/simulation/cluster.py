@@ -15,6 +15,7 @@ from random import Random
 from typing import Any, NamedTuple
 
 from checker.engine.simulation.clock import wait_for
+from checker.engine.simulation.library import DISK_LOSSES, MAX_IN_FLIGHT, find_schedulers
 from checker.engine.simulation.scheduler import Message
 from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
@@ -54,11 +55,8 @@ PARAMETERS = {
 RAISES = "raises "
 """The prefix of a finding's name if the spec has raised an exception."""
 
-DISK_LOSSES = 0.3
-"""The probability that a crash empties the disk, while the model allows that."""
-
-MAX_VALUES, MAX_IN_FLIGHT = 20_000, 400
-"""Maximum number of values of a type that are listed, and of messages with which a run goes on."""
+MAX_VALUES = 20_000
+"""Maximum number of values of a type that are listed."""
 
 
 class Taken(NamedTuple):
@@ -111,9 +109,10 @@ class SimulatedModel:
         self._functions = {name: as_written(action.function) for name, action in self.actions.items()}
         self._effects: list[tuple[Any, Sequence[Any]]] = []
         self._domains: dict[int, list[Any]] = {}
-        self._starts: list[Taken] = []
+        self.starts: list[Taken] = []
         self._calls, self._costs = 0, Counter[str]()
         self._install_hooks()
+        find_schedulers()  # before any run enters the sandbox
 
     def focus(self, name: str, properties: Sequence[Property]) -> SimulatedModel:
         """Return a copy that looks for one finding: a violation of one of the properties, or an exception."""
@@ -147,20 +146,15 @@ class SimulatedModel:
         read = None if is_step else find_touched_fields(function, 1, cls, world, may_return=False)
         return frozenset(field_names(world)) if read is None else read
 
-    @property
-    def has_started(self) -> bool:
-        """True once an initial state has been found."""
-        return bool(self._starts)
-
     def start(self, random: Random) -> Trace:
         """Return a trace of one initial state, if there is any. Most arguments may give none, so a few are kept."""
-        for _ in range(0 if self._starts else MAX_VALUES):
+        for _ in range(0 if self.starts else MAX_VALUES):
             source = random.choice(self.declaration.initial)
             if (arguments := self.draw_arguments(source, None, random, subsets=False)) is not None:
-                self._starts += filter(None, [self.apply(source.name, None, arguments)])
-            if len(self._starts) == 8:
+                self.starts += filter(None, [self.apply(source.name, None, arguments)])
+            if len(self.starts) == 8:
                 break
-        return [random.choice(self._starts)] if self._starts else []
+        return [random.choice(self.starts)] if self.starts else []
 
     def apply(self, action: str, world: Any, arguments: tuple[Any, ...]) -> Taken | None:
         """Call an action, or with no `world` an initial function. Return None if it is disabled."""

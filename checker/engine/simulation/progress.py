@@ -16,7 +16,6 @@ from checker.engine.simulation.clock import list_overdue
 from checker.engine.simulation.cluster import (
     DELIVER,
     FIRE,
-    MAX_IN_FLIGHT,
     REQUEST,
     RESTART,
     ClusterNodes,
@@ -26,6 +25,7 @@ from checker.engine.simulation.cluster import (
     list_in_flight,
 )
 from checker.engine.simulation.ending import FAIR, SCHEDULES, Ending, Loop, Schedule, Stuck, Unmet
+from checker.engine.simulation.library import MAX_IN_FLIGHT
 from checker.frontend.declared import Action
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster, RecordingCluster

@@ -2,26 +2,25 @@
 
 Two signs say that a violation is near: a false lemma, and a step that raises. More runs start from such states.
 
-A third sign is a node that heeds a message from before its timers last changed, which they do when it takes on a new role
-or task. A correct node seldom does. A `SplitRun` starts from there.
-
-Half of the runs may duplicate messages although the spec does not allow it. Any message can then arrive very late,
+Some runs may duplicate messages although the spec does not allow it. Any message can then arrive very late,
 without the run having to hold back just that one. Such a trace counts only if a retransmission can replace each copy.
 
-Node classes take most of their steps in place. Only the runs that need whole states, for an ending or a lemma, use the
-model's actions, and so does every finding from then on.
+Node classes take most of their steps in place: at first in CPython, and then compiled. Only the runs that need whole
+states, for an ending or a lemma, use the model's actions, and so does every finding from then on.
 """
 
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from copy import deepcopy
 from functools import partial
 from random import Random
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from checker.engine.simulation.calm import CalmRun, SplitRun, SuccessionRun
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, SimulatedModel, Trace, Violated
-from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch
+from checker.engine.simulation.in_place import InPlaceSteps, Watch
+from checker.engine.simulation.library import Outcome, find_schedulers
+from checker.engine.simulation.network import Network, Suspect
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
 from checker.engine.simulation.scheduler import (
     CROWD,
@@ -30,23 +29,36 @@ from checker.engine.simulation.scheduler import (
     RELAY,
     SCATTER,
     TURNS,
-    Message,
-    Nodes,
     Run,
     Style,
+    draw_calm,
+    draw_partitions,
+    draw_succession,
 )
 from checker.engine.simulation.shortening import drop_duplicates, repeat, reproduce, shorten
 from checker.frontend.declared import Property
+from checker.lang.errors import CallError, SpecError
+from checker.lang.freezing import Misfit
 from checker.lang.goals import Goal
+from checker.lang.guesses import Guesses
+
+if TYPE_CHECKING:
+    from checker.engine.simulation.compiled import CompiledSteps
 
 LEMMA_STATES, LEMMA_BRANCHES, ERROR_BRANCHES = 2, 3, 40
 """In how many states of a run lemmas are checked, and how many short runs start where one is false or a step raises."""
 
-SPEED_UP, OFFERS_PER_STEP = 10, 3
-"""A run in place costs one step of the budget for this many of its own. An ignored old message costs less than those."""
+SPEED_UP, COMPILED_SPEED_UP = 10, 100
+"""A run in place costs one step of the budget for this many of its own."""
 
 DELAYED_SPEED_UP = 2
-"""The same with a `max_delay`. Few messages are then in flight, so a whole state costs little more."""
+"""The first number with a `max_delay`. Few messages are then in flight, so a whole state costs little more."""
+
+STATE_BYTES = 8192
+"""A compiled step costs more in proportion if its state is larger."""
+
+BATCH = 16
+"""How many compiled runs share their rates, since drawing them takes as long as a run."""
 
 WHOLE_SHARE_WITH_GOALS, WHOLE_SHARE = 0.5, 0.1
 """The steps on whole states that accompany each step of that budget, with goals or lemmas and without."""
@@ -61,14 +73,20 @@ CLIENTS, CLIENT_RUNS = (RATES, SCATTER, SCATTER), 0.6
 HAUNTED_RUNS = 0.3
 """The share of those that offer old messages and allow duplicates. With many nodes, all duels do."""
 
-SPLIT_SHARE = 0.3
-"""The most that the forks of a run get of the steps in place."""
-
 SUCCESSION_SHARE = 0.2
 """The steps for successions of leaders, as a share of the other steps in place. They come on top of the budget."""
 
 MAX_SETBACKS = 4
-"""Maximum number of exceptions that are followed up, and of traces that turn out to need a duplicate."""
+"""Maximum number of exceptions that are followed up, of traces that turn out to need a duplicate, and of false alarms."""
+
+MAX_CUT_SHARE = 0.5
+"""CPython takes over again if compiled code cannot finish more than this share of its runs."""
+
+MAX_OBSERVED = 1500
+"""Maximum number of states and messages from which the types of compiled code are guessed."""
+
+_NETWORK_NAMES = frozenset({"in_flight", "links", "waited", "fifo", "max_in_flight"})
+"""A compiled state has no network, so no property may read these."""
 
 
 class Stalled(NamedTuple):
@@ -94,10 +112,13 @@ class Runs:
         in_place: bool,
     ) -> None:
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
-        self._watch = Watch(instance) if in_place else None
-        self.count = self._whole_count = self._whole_steps = self._in_place_steps = self._split_steps = (
-            self._succession_steps
-        ) = 0
+        self._watch = Watch(instance) if in_place and find_schedulers() else None
+        self._network = Network(self._watch) if self._watch else None
+        self._compiled: CompiledSteps | None = None
+        self._values: list[object] | None = []  # some states and messages, until they are needed to compile
+        self._novel: list[tuple[SimulatedModel, Suspect]] = []
+        self.count = self._whole_count = self._whole_steps = self._in_place_steps = self._false_alarms = 0
+        self._in_place_cost = self._succession_cost = 0.0
         self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
@@ -113,23 +134,37 @@ class Runs:
     @property
     def cost(self) -> float:
         """The part of the budget that they have used."""
-        is_delayed = getattr(self.instance.model, "max_delay", None) is not None
-        speed_up = DELAYED_SPEED_UP if is_delayed else SPEED_UP
-        return self._in_place_steps / speed_up if self._watch else self._whole_steps
+        return self._in_place_cost if self._watch else self._whole_steps
 
     def take(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
-        """Take the next run."""
-        if (
-            self._watch
-            and self.instance.model.requests
-            and self._succession_steps < SUCCESSION_SHARE * self._in_place_steps
-        ):
-            return self._take_succession(seed)
-        self.count += 1
+        """Take the next run, or several compiled ones."""
         share = WHOLE_SHARE_WITH_GOALS if self._goals or self._lemmas else WHOLE_SHARE
         if self._watch and self._whole_steps > share * self.cost:
-            return self._take_in_place(Random(f"{seed} in place {self.count}"))
+            return self._take_in_place(Random(f"{seed} in place {self._in_place_steps}"))
+        self.count += 1
         return self._take_whole(seed, is_suspect=is_suspect)
+
+    def compile(self) -> None:
+        """Compile the steps, unless that has been tried or the spec rules it out. It must not run in the sandbox."""
+        values, self._values, watch = self._values, None, self._watch
+        if not values or watch is None or watch.has_own_actions or not watch.reads.isdisjoint(_NETWORK_NAMES):
+            return
+        from checker.engine.native.layout.literals import Unrepresentable
+        from checker.engine.simulation.compiled import CompiledSteps  # small models never need the compiler
+
+        adapter = self.instance.declaration.adapter
+        guesses = deepcopy(adapter.table) if adapter else Guesses()
+        with suppress(SpecError, CallError, Misfit, Unrepresentable):
+            for value in values:
+                guesses.observe(value, guesses.unnamed, given=True)
+            self._compiled = CompiledSteps(self.instance, watch, guesses)
+
+    def repeat_novel_runs(self, is_done: Callable[[], bool]) -> None:
+        """Repeat in CPython the compiled runs that were the first to take some branch, the rarest first."""
+        while self._novel and not is_done():
+            instance, run = self._novel.pop()
+            with suppress(Violated):
+                repeat(instance.focus("", ()), [run.start], run.list_steps())
 
     def _take_whole(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
         """Every other run is plain, with an ending. If a bug is likely, most are duels instead."""
@@ -149,80 +184,68 @@ class Runs:
             self._whole_steps += self._last
 
     def _take_in_place(self, random: Random) -> Violated | None:
-        if not (start := self.instance.start(random)):
-            self._in_place_steps += TURNS[-1]
+        assert self._watch is not None
+        model, before = self.instance.model, self._in_place_cost
+        if not self.instance.start(random):
+            self._in_place_cost += TURNS[-1]
             return None
-        has_many = len(start[0].world.nodes) > 3
-        is_for_clients = self._watch is not None and self._watch.records and random.random() < CLIENT_RUNS
-        style = random.choice(CLIENTS if is_for_clients else MANY_NODES if has_many else FEW_NODES)
-        is_haunted = random.random() < HAUNTED_RUNS or (has_many and style is DUEL)
-        instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance
-        turns = TURNS[2:] if style is DUEL else TURNS[1:]  # a short duel seldom gets to a third leader
-        turns = TURNS[1:2] if is_for_clients else turns  # the requests are soon used up
-
-        def play(nodes: Nodes) -> None:
-            if style is None:
-                CalmRun(nodes, random).play()
-            else:
-                Run(nodes, random, [style]).play(turns)
-
-        try:
-            self._play_in_place(instance, start, play, random, is_haunted=is_haunted)
-        except Violated as violation:
-            return self._follow_up(instance, violation, random)
-        return None
-
-    def _take_succession(self, seed: str) -> Violated | None:
-        random = Random(f"{seed} succession {self._succession_steps}")
-        start, before = self.instance.start(random), (self._in_place_steps, self._split_steps)
-        is_haunted = bool(start) and len(start[0].world.nodes) > 3
+        is_succession = bool(model.requests) and self._succession_cost < SUCCESSION_SHARE * before
+        if is_succession:
+            run, is_haunted = draw_succession(random), model.nodes > 3
+        else:
+            run, is_haunted = _draw_run(random, has_many=model.nodes > 3, has_clients=self._watch.records)
         instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance
         try:
-            if start:
-                self._play_in_place(instance, start, partial(_succeed, random), random, is_haunted=is_haunted)
+            self._play_in_place(instance, (), run, random, is_haunted=is_haunted)
         except Violated as violation:
             return self._follow_up(instance, violation, random)
         finally:
-            self._succession_steps += max(TURNS[1], self._in_place_steps - before[0])
-            self._in_place_steps, self._split_steps = before
+            if is_succession:
+                self._succession_cost += self._in_place_cost - before
+                self._in_place_cost = before
         return None
 
     def _play_in_place(
-        self,
-        instance: SimulatedModel,
-        start: Trace,
-        play: Callable[[Nodes], None],
-        random: Random,
-        *,
-        is_haunted: bool,
+        self, instance: SimulatedModel, prefix: Trace, run: Run, random: Random, *, is_haunted: bool
     ) -> None:
-        """Continue a trace. Raises Violated if the run has a finding that the model's own actions repeat."""
+        """Continue a trace, or start anew. Raises Violated if the run has a finding that the model's own actions repeat."""
         assert self._watch is not None
-        nodes = InPlaceNodes(instance, self._watch, start[-1], random, is_haunted=is_haunted)
-        self._finish(instance, start, nodes, play, least=TURNS[1])
-        for fork, message in nodes.misled.values():
-            if (before := self._in_place_steps) * SPLIT_SHARE > self._split_steps:
-                self._finish(instance, start, fork, partial(_split, message, random))
-                self._split_steps += self._in_place_steps - before
-
-    def _finish(
-        self,
-        instance: SimulatedModel,
-        start: Trace,
-        nodes: InPlaceNodes,
-        play: Callable[[Nodes], None],
-        least: int = 1,
-    ) -> None:
-        steps = instance.steps
+        assert self._network is not None
+        compiled, totals, whole_steps = (
+            None if prefix else self._compiled,
+            self._network.totals,
+            instance.steps,
+        )
+        steps = compiled or InPlaceSteps(instance, self._watch, prefix[-1:] or self.instance.starts, random)
+        runs, cost = totals.runs, totals.cost
         try:
-            with suppress(Flooded):
-                play(nodes)
-            nodes.check(is_last=True)
-        except Suspected:
-            repeat(instance, start, nodes.list_steps())
+            count = BATCH if compiled else 1
+            suspect = self._network.play(instance, steps, run, random, count=count, is_haunted=is_haunted)
+            if (
+                isinstance(steps, InPlaceSteps)
+                and self._values is not None
+                and len(self._values) < MAX_OBSERVED
+            ):
+                self._values += steps.build_world(), *map(steps.get_packet, range(len(steps.packets))[:0:-8])
+            if suspect is not None and suspect.outcome is Outcome.NOVEL:
+                self._novel.append((instance, suspect))
+            elif suspect is not None:
+                repeat(instance, prefix or [suspect.start], suspect.list_steps())
+                self._false_alarms += compiled is not None and not compiled.excuse()
         finally:
-            cost = nodes.calls + nodes.offers // OFFERS_PER_STEP
-            self._in_place_steps += max(least, cost) + instance.steps - steps
+            taken, replayed = totals.cost - cost, instance.steps - whole_steps
+            self.count, self._in_place_steps = (
+                self.count + totals.runs - runs,
+                self._in_place_steps + taken + replayed,
+            )
+            self._in_place_cost += taken / self._find_speed_up(compiled) + replayed / SPEED_UP
+        if self._false_alarms >= MAX_SETBACKS or totals.cut > MAX_CUT_SHARE * totals.runs:
+            self._compiled = None
+
+    def _find_speed_up(self, compiled: CompiledSteps | None) -> float:
+        if compiled is not None:
+            return COMPILED_SPEED_UP / max(1, compiled.state_bytes / STATE_BYTES)
+        return SPEED_UP if getattr(self.instance.model, "max_delay", None) is None else DELAYED_SPEED_UP
 
     def _follow_up(self, instance: SimulatedModel, violation: Violated, random: Random) -> Violated | None:
         """Return a violation if it is real. After an exception, look for one nearby."""
@@ -250,13 +273,11 @@ class Runs:
             return
         names = [*trace[0].world.nodes]
         subject = next((getattr(each, "to", each) for each in trace[-1].arguments), None)
-        driver = names.index(subject) if subject in names else None
-
-        def play(nodes: Nodes) -> None:
-            CalmRun(nodes, random, driver).play(TURNS[:2])
-
+        driver = names.index(subject) if subject in names else -1
         for _ in range(SPEED_UP * ERROR_BRANCHES):
-            self._play_in_place(instance, trace[:-1], play, random, is_haunted=True)
+            self._play_in_place(
+                instance, trace[:-1], draw_calm(random, TURNS[:2], driver), random, is_haunted=True
+            )
 
     def ignore_errors(self) -> None:
         """Skip a step that raises, as a running node does."""
@@ -279,7 +300,7 @@ class Runs:
         nodes = ClusterNodes(instance, start)
         nodes.requests = count_usable_requests(nodes) if self._goals else instance.model.requests
         with suppress(Flooded):
-            Run(nodes, random, styles).play()
+            draw_partitions(random, styles).play(nodes, random)
         self._check_lemmas(nodes, random)
         return self._end(nodes, random) if has_ending else None
 
@@ -321,12 +342,16 @@ class Runs:
 def _branch(instance: SimulatedModel, trace: Trace, count: int, random: Random) -> None:
     for _ in range(count):
         with suppress(Flooded):
-            Run(ClusterNodes(instance, trace, instance.model.requests), random).play(TURNS[:1])
+            draw_partitions(random, turns=TURNS[:1]).play(
+                ClusterNodes(instance, trace, instance.model.requests), random
+            )
 
 
-def _succeed(random: Random, nodes: Nodes) -> None:
-    SuccessionRun(nodes, random).play()
-
-
-def _split(message: Message, random: Random, nodes: Nodes) -> None:
-    SplitRun(nodes, random, message.to, message.sender).play()
+def _draw_run(random: Random, *, has_many: bool, has_clients: bool) -> tuple[Run, bool]:
+    """Return a run in place, and whether it is haunted."""
+    is_for_clients = has_clients and random.random() < CLIENT_RUNS
+    style = random.choice(CLIENTS if is_for_clients else MANY_NODES if has_many else FEW_NODES)
+    is_haunted = random.random() < HAUNTED_RUNS or (has_many and style is DUEL)
+    turns = TURNS[2:] if style is DUEL else TURNS[1:]  # a short duel seldom gets to a third leader
+    turns = TURNS[1:2] if is_for_clients else turns  # the requests are soon used up
+    return draw_calm(random) if style is None else draw_partitions(random, [style], turns), is_haunted

@@ -1,18 +1,28 @@
-"""Schedules the events of one run, so that it gets deep into a protocol.
+"""Schedules long runs of a few nodes under faults. The schedulers are in C, and this module draws their parameters.
 
-Uniformly random steps rarely finish an election. Here one node, the driver, gets most timeouts and requests, and the
-messages within its group arrive at once. Driver and group change every few turns, so rounds of the protocol complete,
-or are cut short at any point. Messages that cannot arrive are held back, and some arrive much later.
+In each turn, one node, the driver, gets a timeout or a request. Messages within its group arrive at once. Driver and
+group change every few turns, so rounds of the protocol complete, or are cut short at any point. Messages that cannot
+arrive are held back, and some arrive much later.
 
 Each run draws its own rates, because bugs need different mixes (Groce et al., "Swarm testing", ISSTA 2012). Some runs
 are duels, in which drivers alternate quickly and often lose their quorum after the first phase. That leaves the
-half-replicated state that most deep bugs need. The scheduler only chooses among the events that `Nodes` offers, so
+half-replicated state that most deep bugs need. A scheduler only chooses among the events that `Nodes` offers, so
 every run is a behaviour of the system.
 """
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple, Protocol
+
+from checker.engine.simulation.library import (
+    MAX_NODES,
+    Options,
+    Rates,
+    Scheduler,
+    Traits,
+    find_schedulers,
+    pack_message,
+)
 
 Style = Mapping[str, Sequence[float]]
 
@@ -87,14 +97,46 @@ SCATTER: Style = {
 }
 """The same for requests that each go to another node and quorum, and some of which stop halfway."""
 
-PATIENCE, MAX_ISOLATION = 3, 7
-"""Maximum number of further turns for a patient driver, and for one whose group has shrunk, which piles up requests."""
+MIXES: Style = {
+    "move": (0.1, 0.2, 0.3),  # before a turn, another node becomes the driver, which takes the turns
+    "regroup": (0.05, 0.1, 0.25),  # before a turn, the partition changes; it also does with the driver
+    "whole": (0, 0.1, 0.3),  # the driver's side has all nodes, and not a bare majority
+    "request": (0.15, 0.3, 0.5),  # the turn is a request, if the node accepts it
+    "loss": (0, 0.5, 1),  # a message across the partition is lost, and not held back
+    "shuffle": (0, 1),  # any message arrives next, and not the oldest
+    "bridge": (0, 1),  # the answer to an old message arrives at once, even across the partition
+    "burst": (0, 0.4, 0.65),  # the node takes a further timeout or request before anything arrives
+    "other": (0.05, 0.3, 0.6),  # before a turn, the system takes a step of its own choice
+}
+"""The probabilities from which every calm run draws its own."""
 
-TURNS = (8, 25, 60)
+FAULTS: Style = {
+    "alone": (0.1, 0.25),  # the driver's side is a minority
+    "cut": (0.05, 0.2),  # the partition changes right after a step that has sent something
+    "noise": (0.1, 0.4),  # any node takes the turn
+    "hold": (0.05, 0.2),  # a message is held back although its link is up
+    "release": (0.4, 0.8),  # held messages reach a node that has multicast, changed its timers or restarted
+    "late": (0.03, 0.2),  # the same after any other step
+    "crash": (0.05, 0.2),  # a node crashes right after it has sent something, and mostly restarts at once
+    "hurry": (0.1,),  # the next turn begins with messages in flight
+}
+"""The same for the faults that a run has turned on."""
+
+SHARES = (0.2, 0.35, 0.5)
+"""Each fault is on with one of these probabilities."""
+
+TURNS, CALM_TURNS, REIGNS = (8, 25, 60), (30, 60, 100, 150), (4, 5)
 """The numbers of turns from which a run draws its own. A turn is a timeout or a request, and what follows from it."""
 
-MAX_HELD, MAX_FLUSHED = 48, 12
-"""Maximum number of messages that a lossy network holds back, and of those that arrive in one flush."""
+WEIGHTS = {
+    "deliver": (8,),
+    "redeliver": (0.3, 2),
+    "timer": (0.3, 1, 4),
+    "request": (1, 3),
+    "crash": (0, 0.3, 1),
+    "other": (0.3, 1),
+}
+"""A run without a scheduler draws one of these weights for each kind of step."""
 
 
 class Message(NamedTuple):
@@ -154,178 +196,132 @@ class Nodes(Protocol):
         """Take a step of any other type, if the system has one."""
 
 
-class Courier:
-    """Keeps the messages of a run that are due and those that are held back, and respects the order of a link."""
+class Run(NamedTuple):
+    """The parameters of a run. It takes one of the numbers of `turns`, and draws its `driver` if that is -1."""
 
-    def __init__(self, nodes: Nodes, random: Random) -> None:
-        self._nodes, self._random = nodes, random
-        self._due: list[Message] = []
-        self._held: list[Message] = []
+    scheduler: Scheduler
+    rates: Mapping[str, float]
+    turns: Sequence[int]
+    driver: int = -1
+    sender: int = -1
 
-    def _hold(self, message: Message) -> None:
-        self._held.append(message)
-        if self._nodes.is_lossy and len(self._held) > MAX_HELD:
-            self._lose(self._held.pop(self._random.randrange(MAX_HELD)))
-
-    def _lose(self, message: Message) -> None:
-        for each in (*self._take_earlier(message), message):
-            self._nodes.lose(each)
-
-    def _release(self, messages: Sequence[Message], most: int) -> None:
-        for message in self._random.sample(messages, min(most, len(messages))):
-            if self._nodes.is_up(message.to) and message in self._held:
-                self._held.remove(message)
-                self._deliver(message, keep=False)
-
-    def _deliver(self, message: Message, *, keep: bool) -> None:
-        if self._nodes.is_ordered and (earlier := self._take_earlier(message)):
-            are_lost = self._nodes.is_lossy and self._random.random() < 0.7
-            for each in earlier:
-                if are_lost:
-                    self._nodes.lose(each)
-                else:
-                    self._nodes.deliver(each, keep=False)
-        self._nodes.deliver(message, keep=keep)
-        if keep:
-            self._hold(message)
-
-    def _take_earlier(self, message: Message) -> list[Message]:
-        """Remove and return the messages that this one may not overtake, oldest first."""
-        if not self._nodes.is_ordered:
-            return []
-        earlier = {
-            each.serial: each
-            for each in (*self._held, *self._due)
-            if each.link == message.link and each.serial < message.serial
-        }
-        if earlier:
-            for messages in (self._held, self._due):
-                messages[:] = [each for each in messages if each.serial not in earlier]
-        return [earlier[serial] for serial in sorted(earlier)]
-
-
-class Run(Courier):
-    """One run with faults, from the current state of `nodes`. It draws one of the `styles`."""
-
-    def __init__(
-        self, nodes: Nodes, random: Random, styles: Sequence[Style] = (RATES, RATES, DUEL, RELAY)
-    ) -> None:
-        super().__init__(nodes, random)
-        choices = {**RATES, **random.choice(styles)}
-        self._rates = {name: random.choice(rates) for name, rates in choices.items()}
-        self._driver, self._group, self._is_deaf = random.randrange(nodes.size), set[int](), False
-        self._previous = self._driver
-        self._patience = self._isolation = self._broadcasts_left = 0
-        self._stale: list[Message] = []  # the latest of each sender and type, when the driver took over
-
-    def play(self, turns: Sequence[int] = TURNS) -> None:
-        """Take one of these numbers of turns."""
-        random = self._random
-        self._move()
-        for _ in range(random.choice(turns)):
-            self._patience, self._isolation = self._patience - 1, self._isolation - 1
-            if max(self._patience, self._isolation) < 0 and self._chance("move"):
-                self._move()
-            if self._chance("other"):
-                self._nodes.take_other_step(random)
-            if self._chance("hold"):
-                self._release(self._held, 1)
-            self._take_turn(random.randrange(self._nodes.size) if self._chance("noise") else self._driver)
-            if self._chance("flush"):
-                self._release(self._stale, MAX_FLUSHED)
-
-    def _chance(self, name: str) -> bool:
-        return self._random.random() < self._rates[name]
-
-    def _move(self) -> None:
-        """Choose a new group. Most are bare majorities, since bugs hide in how quorums intersect."""
-        nodes, random = self._nodes, self._random
-        if self._chance("swap"):
-            driver = self._previous
-            if driver == self._driver or not self._chance("pair"):
-                driver = (self._driver + random.randint(1, max(1, nodes.size - 1))) % nodes.size
-            self._previous, self._driver = self._driver, driver
-            self._patience = PATIENCE if self._chance("patient") else 0
-        self._stale = [*{(x.sender, x.type): x for x in self._held if x.to == self._driver}.values()]
-        self._broadcasts_left = 2 if self._chance("shrink") else 0
-        self._isolation = 0
-        majority = nodes.size // 2
-        count = random.choice((majority, majority, random.randrange(nodes.size)))
-        self._choose_group(nodes.size - 1 if self._chance("wide") else count)
-        if self._chance("reboot"):
-            nodes.crash(random.choice(sorted(self._group)), random)
-        for node in sorted(self._group):
-            if not nodes.is_up(node):
-                nodes.restart(node)
-        if not nodes.is_lossy:  # then a partition only delays
-            self._due[:0], self._held = self._held, []
-
-    def _choose_group(self, peers: int) -> None:
-        others = [node for node in range(self._nodes.size) if node != self._driver]
-        chosen = self._random.sample(others, peers)
-        if "apart" in self._rates and len(self._group) > peers and self._chance("apart"):
-            chosen = sorted(self._random.sample(others, len(others)), key=self._group.__contains__)[:peers]
-        self._group, self._is_deaf = {self._driver, *chosen}, self._chance("deaf")
-
-    def _take_turn(self, node: int) -> None:
-        nodes, random = self._nodes, self._random
-        if nodes.is_up(node):
-            if self._chance("request") and nodes.request(node, random):
-                self._patience = 0
-            elif timers := nodes.list_timers(node):
-                nodes.fire(node, timer := random.choice(timers))
-                if self._chance("noise"):
-                    for other in sorted(self._group - {node}):
-                        if timer in nodes.list_timers(other):
-                            nodes.fire(other, timer)
-            self._inject_faults(node)
-        self._settle()
-
-    def _inject_faults(self, node: int) -> None:
-        if self._chance("crash"):
-            self._nodes.crash(node, self._random)
-            if not self._nodes.is_up(node) and self._random.random() < 0.7:
-                self._nodes.restart(node)
-        if self._chance("cut"):
-            self._move()
-
-    def _settle(self) -> None:
-        """Deliver messages until none is due. Some protocols never fall silent."""
-        for _ in range(12 * self._nodes.size**2):
-            self._collect()
-            if not self._due or self._chance("hurry"):
-                return
-            message = self._due.pop(self._random.randrange(len(self._due)) if self._chance("shuffle") else 0)
-            if self._is_cut(message) or self._chance("hold"):
-                if self._nodes.is_ordered and self._nodes.is_lossy and self._chance("drop"):
-                    self._lose(message)
-                else:
-                    self._hold(message)
-                if self._chance("answer"):
-                    answers = [each for each in self._held if each.link == (message.to, message.sender)]
-                    self._release(answers[-2:], 1)
-                continue
-            is_copied = self._chance("hold") or self._chance(
-                "copy" if message.to == self._driver else "spare"
-            )
-            self._deliver(message, keep=self._nodes.is_duplicating and is_copied)
-            if self._chance("echo"):  # the receiver may be waiting for just this type
-                echoes = [each for each in self._held if (each.to, each.type) == (message.to, message.type)]
-                self._release(echoes, 1)
-            self._inject_faults(message.to)
-
-    def _collect(self) -> None:
-        sent, majority = [*self._nodes.take_sent()], self._nodes.size // 2
-        self._due += sent
-        if sent[1:] and len({each.to for each in sent if each.sender == self._driver}) > 1:
-            self._broadcasts_left -= 1
-            if not self._broadcasts_left:
-                self._choose_group(self._random.choice((majority - 1, self._random.randint(0, majority))))
-                self._isolation = self._random.randint(0, MAX_ISOLATION)
-
-    def _is_cut(self, message: Message) -> bool:
+    def encode(self, nodes: Any) -> tuple[Any, Any, Any]:
+        """Return the first arguments of a C function that plays this run. `nodes` has the attributes of `Nodes`."""
         return (
-            (message.sender in self._group) != (message.to in self._group)
-            or (self._is_deaf and message.to == self._driver != message.sender)
-            or not self._nodes.is_up(message.to)
+            Options(self.scheduler, self.driver, self.sender, len(self.turns), tuple(self.turns)),
+            Rates(**self.rates),
+            Traits(nodes.size, nodes.is_ordered, nodes.is_lossy, nodes.is_duplicating),
         )
+
+    def play(self, nodes: Nodes, random: Random) -> None:
+        """Go on from the current state of some nodes. Without a C compiler, they only take random steps."""
+        if (library := find_schedulers()) is None or nodes.size > MAX_NODES:
+            wander(nodes, random, 3 * nodes.size * random.choice(self.turns))
+        else:
+            library.play_in_python(
+                *self.encode(nodes), _list_calls(nodes, random), random.random, random.randrange
+            )
+
+
+def draw_partitions(
+    random: Random, styles: Sequence[Style] = (RATES, RATES, DUEL, RELAY), turns: Sequence[int] = TURNS
+) -> Run:
+    """Return a run in one of the styles, which draws each rate on its own."""
+    choices = {**RATES, **random.choice(styles)}
+    return Run(Scheduler.PARTITIONS, {name: random.choice(rates) for name, rates in choices.items()}, turns)
+
+
+def draw_calm(random: Random, turns: Sequence[int] = CALM_TURNS, driver: int = -1) -> Run:
+    """Return a run in which most kinds of fault are off, so that a protocol gets far. It finds other bugs.
+
+    Its faults are aimed: a node crashes or is cut off right after it has sent something, and gets old messages right
+    after it has begun something new. A node may also take a burst of timeouts and requests before anything arrives.
+    """
+    share = random.choice(SHARES)
+    rates = {name: random.choice(choices) for name, choices in MIXES.items()}
+    for name, choices in FAULTS.items():
+        rate = random.choice(choices)
+        rates[name] = rate if random.random() < share else 0
+    rates["aim"] = any(rates[name] for name in ("cut", "crash", "release", "late"))
+    return Run(Scheduler.CALM, rates, turns, driver)
+
+
+def draw_split(random: Random, message: Message) -> Run:
+    """Return a test for a phantom vote: a node that has just counted an old message may take a minority for a quorum.
+
+    So it drives a minority without that message's sender, and then the other nodes take over. There are no other faults.
+    """
+    return Run(Scheduler.SPLIT, draw_calm(random).rates, TURNS[:1], message.to, message.sender)
+
+
+def draw_succession(random: Random) -> Run:
+    """Return a run in which leaders succeed each other on bare majorities, and the early ones reach only a minority.
+
+    That leaves rival values for one slot, among which each later leader must choose, as in Raft's figure 8. The other
+    schedulers guess from its broadcasts when a node leads. This one waits until it accepts a request.
+    """
+    return Run(Scheduler.SUCCESSION, {"shuffle": random.choice(MIXES["shuffle"])}, REIGNS)
+
+
+def _list_calls(nodes: Nodes, random: Random) -> tuple[Any, ...]:
+    """Return the functions of `NodesCall`, which know a message, a type and a timer by its number."""
+    messages: list[Any] = [None]
+    numbers: dict[Hashable, int] = {}
+    timers: dict[int, Hashable] = {}
+    items: list[int] = []
+
+    def list_sent(*_: int) -> int:
+        items.clear()
+        for message in nodes.take_sent():
+            kind = numbers.setdefault(message.type, len(numbers))
+            items.append(pack_message(len(messages), kind, message.sender, message.to))
+            messages.append(message)
+        return len(items)
+
+    def list_timers(node: int, _: int) -> int:
+        items.clear()
+        for timer in nodes.list_timers(node):
+            items.append(number := numbers.setdefault(timer, len(numbers)))
+            timers[number] = timer
+        return len(items)
+
+    return (
+        list_sent,
+        list_timers,
+        lambda index, _: items[index],
+        lambda node, _: nodes.is_up(node),
+        lambda node, timer: nodes.fire(node, timers[timer]),
+        lambda node, _: nodes.request(node, random),
+        lambda serial, keep: nodes.deliver(messages[serial], keep=bool(keep)),
+        lambda serial, _: nodes.lose(messages[serial]),
+        lambda node, _: nodes.crash(node, random),
+        lambda node, _: nodes.restart(node),
+        lambda *_: nodes.take_other_step(random),
+    )
+
+
+def wander(nodes: Nodes, random: Random, steps: int) -> None:
+    """Take independent random steps. They overlap more than a scheduler's, which follow the rounds of a protocol."""
+    weights = [random.choice(choices) for choices in WEIGHTS.values()]
+    undelivered, delivered = list[Message](), list[Message]()
+    for kind in random.choices(list(WEIGHTS), weights, k=steps):
+        undelivered += nodes.take_sent()
+        node = random.randrange(nodes.size)
+        if not nodes.is_up(node):
+            nodes.restart(node)
+        elif kind == "deliver" and undelivered:
+            index = random.randrange(len(undelivered))
+            if nodes.is_ordered:
+                index = [each.link for each in undelivered].index(undelivered[index].link)
+            delivered.append(undelivered.pop(index))
+            nodes.deliver(delivered[-1], keep=nodes.is_duplicating and not nodes.is_ordered)
+        elif kind == "redeliver" and delivered and nodes.is_duplicating and not nodes.is_ordered:
+            nodes.deliver(random.choice(delivered), keep=True)
+        elif kind == "timer" and (timers := nodes.list_timers(node)):
+            nodes.fire(node, random.choice(timers))
+        elif kind == "request":
+            any(nodes.request((node + offset) % nodes.size, random) for offset in range(nodes.size))
+        elif kind == "crash":
+            nodes.crash(node, random)
+        elif kind == "other":
+            nodes.take_other_step(random)

@@ -18,7 +18,7 @@ from checker.engine.simulation.cluster import (
     Taken,
     list_sends,
 )
-from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, Message, Run
+from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, Message, draw_partitions, wander
 from checker.frontend.declared import Declaration
 from checker.lang.node_handlers import parts_of
 from checker.lang.plain import record_fields
@@ -30,16 +30,6 @@ from checker.proofs.session import Session
 
 STEPS = (300, 4000, 7000, 1500, 800)
 """The number of steps at the smallest size, and at each of the next sizes."""
-
-WEIGHTS = {
-    "deliver": (8,),
-    "redeliver": (0.3, 2),
-    "timer": (0.3, 1, 4),
-    "request": (1, 3),
-    "crash": (0, 0.3, 1),
-    "other": (0.3, 1),
-}
-"""A run without a scheduler draws one of these weights for each kind of step."""
 
 MAX_STEPS = 140
 """Maximum length of a run. Longer ones mostly repeat themselves with larger numbers."""
@@ -111,40 +101,15 @@ class AbstractNodes(ClusterNodes):
         if self.instance.others:
             self.take_any(random.choice(self.instance.others), random)
 
-    def wander(self, random: Random) -> None:
-        """Take independent random steps. They overlap more than a scheduler's, which follow the rounds of a protocol."""
-        weights = [random.choice(choices) for choices in WEIGHTS.values()]
-        undelivered, delivered = list[Message](), list[Message]()
-        for kind in random.choices(list(WEIGHTS), weights, k=self._steps):
-            undelivered += self.take_sent()
-            node = random.randrange(self.size)
-            if not self.is_up(node):
-                self.restart(node)
-            elif kind == "deliver" and undelivered:
-                delivered.append(undelivered.pop(random.randrange(len(undelivered))))
-                self.deliver(delivered[-1], keep=True)
-            elif kind == "redeliver" and delivered:
-                self.deliver(random.choice(delivered), keep=True)
-            elif kind == "timer" and (timers := self.list_timers(node)):
-                self.fire(node, random.choice(timers))
-            elif kind == "request":
-                for offset in range(self.size):
-                    if self.request((node + offset) % self.size, random):
-                        break
-            elif kind == "crash":
-                self.crash(node, random)
-            elif kind == "other":
-                self.take_other_step(random)
-
 
 def play(instance: SimulatedModel, world: Any, watch: Watch, random: Random, steps: int = MAX_STEPS) -> None:
     """Take one run from a state."""
     nodes, call = AbstractNodes(instance, world, watch, steps), instance.declaration.guard.call
     with suppress(Flooded):
         if random.random() < 0.5:
-            call(nodes.wander, random)
+            call(wander, nodes, random, steps)
         else:
-            call(Run(nodes, random, (RATES, DUEL, RELAY)).play, (8, 16, 30))
+            call(draw_partitions(random, (RATES, DUEL, RELAY), (8, 16, 30)).play, nodes, random)
 
 
 @define

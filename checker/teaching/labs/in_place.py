@@ -12,8 +12,8 @@ from random import Random, getstate, setstate
 from types import ModuleType
 from typing import Any, NamedTuple
 
-from checker.engine.simulation.calm import MIN_AGE
-from checker.engine.simulation.scheduler import STORM, Message, Run
+from checker.engine.simulation.library import MIN_AGE
+from checker.engine.simulation.scheduler import STORM, Message, draw_partitions
 from checker.teaching.lab_driver import Driver, InPlaceDriver, LabNames
 from checker.teaching.lab_node import LabNodeHost
 from checker.teaching.labs.lab import Lab, LabNode, SolutionNode, read_manifest
@@ -218,7 +218,7 @@ class _Cluster:
             if not self._plan:
                 break
             self.take_other_step(self._random)
-            Run(self, self._random, [STORM]).play([1])
+            draw_partitions(self._random, [STORM], [1]).play(self, self._random)
         play_style(self, style, 2 * size, self._random)
 
     # -- the scheduler's interface --

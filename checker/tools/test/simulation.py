@@ -5,8 +5,19 @@ from contextlib import suppress
 from copy import copy
 from random import Random
 
-from checker.engine.simulation.calm import MIN_AGE, CalmRun, SplitRun
-from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, STORM, Message, Nodes, Run, Style
+from checker.engine.simulation.library import MIN_AGE
+from checker.engine.simulation.scheduler import (
+    DUEL,
+    RATES,
+    RELAY,
+    STORM,
+    Message,
+    Nodes,
+    Style,
+    draw_calm,
+    draw_partitions,
+    draw_split,
+)
 from checker.tools.test.bounds import Bounds, Offer, Stimulus, Usage
 from checker.tools.test.interface import Event, Network, Receive
 from checker.tools.test.labels import name_message, name_type
@@ -50,7 +61,7 @@ def simulate(
         return nodes.player
     for fork, message in nodes.misled.values():
         with suppress(_End):
-            SplitRun(fork, random, message.to, message.sender).play()
+            draw_split(random, message).play(fork, random)
         if fork.player.violations:
             return fork.player
     return nodes.player
@@ -71,8 +82,9 @@ def choose_style(nodes: int, random: Random, *, are_peers: bool) -> Style | None
 def play_style(nodes: Nodes, style: Style | None, size: int, random: Random) -> None:
     """Take one run that is long enough to use bounds of about `size` events."""
     turns = (60,) if style is RELAY else (25,) if style is DUEL else TURNS
-    run = CalmRun(nodes, random) if style is None else Run(nodes, random, [style])
-    run.play([count * max(1, size // 16) for count in turns])
+    counts = [count * max(1, size // 16) for count in turns]
+    run = draw_calm(random, counts) if style is None else draw_partitions(random, [style], counts)
+    run.play(nodes, random)
 
 
 class _Nodes:
@@ -100,7 +112,7 @@ class _Nodes:
         self._weights: dict[str, int] = {}  # of each type of operation
         self._epochs = [0] * self.size
         self.misled: dict[tuple[int, int], tuple[_Nodes, Message]] = {}
-        """See `InPlaceNodes`."""
+        """For each node and epoch, a fork of the run after a message from an earlier epoch has changed the node."""
 
     def _fork(self) -> _Nodes:
         other = copy(self)

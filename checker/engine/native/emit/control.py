@@ -67,11 +67,16 @@ def _let_in_tail(body: Body, node: Let, sink: Sink) -> None:
     body.emit_tail(node.body, sink)
 
 
+def _emit_test(body: Body, node: If) -> Value:
+    test = body.emit_value(node.test)
+    return Value(f"BRANCH({test.text})", test.type) if body.unit.notes_branches else test
+
+
 def _if(body: Body, node: If) -> Value:
     """Emit an `If` as a conditional expression if neither branch needs statements, otherwise through a temporary."""
     hint = body.hint
     if not body.needs_statements(node.then) and not body.needs_statements(node.other):
-        test = body.emit_value(node.test)
+        test = _emit_test(body, node)
         then = body.emit_value(node.then)
         other = body.emit_value(node.other)
         if not then.parts and not other.parts:
@@ -97,7 +102,7 @@ def _conditional(body: Body, node: If, test: Value, then: Value, other: Value) -
 
 
 def _if_in_tail(body: Body, node: If, sink: Sink) -> None:
-    test = body.emit_value(node.test)
+    test = _emit_test(body, node)
     if sink.exits:
         first_is_short = not (
             isinstance(sink, SuccessorSink) and is_none_literal(node.other) and not is_none_literal(node.then)
@@ -181,6 +186,8 @@ def _fold(body: Body, node: Fold) -> Value:
         variables.append(dest)
 
     def emit_iteration() -> None:
+        if body.unit.notes_branches:
+            body.write("BRANCH(true);")
         if node.until is not None:
             test = body.emit_value(node.until)
             body.write(f"if ({test.text}) break;")

@@ -66,9 +66,13 @@ class EmittedFunction:
 
 
 class Unit:
-    """The translation unit of one program while it is being emitted."""
+    """The translation unit of one program while it is being emitted.
 
-    def __init__(self, program: Program, layouts: Layouts) -> None:
+    If it `notes_branches`, each test of the spec and each iteration goes through the macro `BRANCH`.
+    """
+
+    def __init__(self, program: Program, layouts: Layouts, *, notes_branches: bool = False) -> None:
+        self.notes_branches = notes_branches
         self.program = program
         self.layouts = layouts
         self.types = TypeAccess(layouts)
