@@ -2,9 +2,10 @@
 
 import ast
 import sys
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import cache
+from itertools import count
 from types import CodeType, FrameType
 from typing import Any
 
@@ -84,6 +85,32 @@ class CodeTracer:
         finally:
             for code in codes:
                 sys.monitoring.set_local_events(tool, code, 0)
+
+
+class TooManyIterations(BaseException):
+    """The code has used up the budget of `limit_iterations`."""
+
+
+@contextmanager
+def limit_iterations(functions: Iterable[CodeType], most: int) -> Iterator[None]:
+    """Raise TooManyIterations once some functions have jumped `most` times. Unlike time, that is the same everywhere."""
+    monitoring, tool, jumps = sys.monitoring, _reserve_tool(), count()
+    events = [
+        (code, monitoring.get_local_events(tool, code)) for each in functions for code in nested_code(each)
+    ]
+
+    def count_jump(*_: object) -> None:
+        if next(jumps) >= most:
+            raise TooManyIterations
+
+    monitoring.register_callback(tool, monitoring.events.JUMP, count_jump)
+    try:
+        for code, others in events:
+            monitoring.set_local_events(tool, code, others | monitoring.events.JUMP)
+        yield
+    finally:
+        for code, others in events:
+            monitoring.set_local_events(tool, code, others)
 
 
 @cache

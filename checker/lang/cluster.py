@@ -92,7 +92,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
     duplicating: Annotated[bool, Relaxed(True, "messages arrive repeatedly")] = False
     crashes: Annotated[int, Between(0, 9), Relaxed(1, "a node crashes")] = 0
     restarts: Annotated[bool, Relaxed(False, "a node that has crashed stays down", along="crashes")] = True
-    requests: Annotated[int, Between(0, 9)] = 1
+    requests: Annotated[int, Between(0, 999)] = 1
     max_in_flight: Annotated[int, Between(1, 64)] = 4
 
     # -- the history variable --

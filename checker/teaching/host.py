@@ -255,8 +255,10 @@ def _prepare_simulation(
     lab_name: str, call_cpu_s: float
 ) -> Callable[[Callable[[], list[ModuleType]], Mapping[str, Any]], Any]:
     """Load a lab, given as MODULE:CLASS or FILE:CLASS. Return the function that serves a request for runs."""
+    from checker.engine.simulation.library import load_schedulers
     from checker.teaching.labs.in_place import Simulator
 
+    load_schedulers(Path("schedulers.so").absolute())
     place, _, name = lab_name.rpartition(":")
     cls = getattr(load_file(Path(place)) if place.endswith(".py") else import_module(place), name)
     renew_limit = partial(signal.setitimer, signal.ITIMER_PROF, call_cpu_s)

@@ -90,6 +90,8 @@ def _simulate(check: Check, names: Sequence[str], free: Free, steps: int) -> Sim
     with tracer.monitoring():
         if (violation := simulation.run(steps)) is None:
             simulation.repeat_novel_runs(lambda: not tracer.unrun or check.must_stop())
+    if violation is None and not check.must_stop():
+        violation = simulation.run_long()  # so few runs do not cover a line
     return Simulated(
         violation,
         simulation.list_attempts(),

@@ -32,6 +32,8 @@ class Setting:
     is_meant: bool = True
     numbers: Larger = ()
     """Another range for the numbers in requests. Nodes may ignore all of those, so goals are not checked then."""
+    is_long: bool = False
+    """Its runs make so many requests that they check neither goals nor consistency models."""
 
 
 def list_settings(

@@ -27,6 +27,8 @@ from checker.checking.plan.budgets import (
     FIRST_STEPS,
     IN_PLACE_SUSPICION,
     IN_PLACE_WEIGHTS,
+    LONG_LIMITS,
+    LONG_RUNS,
     NUMBERS_WEIGHT,
     STEPS,
     SUSPICION,
@@ -48,7 +50,7 @@ from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
 from checker.engine.simulation.cluster import MAX_VALUES, RAISES, SimulatedModel, Violated
 from checker.engine.simulation.in_place import can_run_in_place
-from checker.engine.simulation.library import MAX_IN_FLIGHT
+from checker.engine.simulation.library import MAX_IN_FLIGHT, find_schedulers
 from checker.engine.simulation.runs import Runs, Stalled
 from checker.frontend.declared import Property
 from checker.frontend.reader import declare_written, has_processes
@@ -161,6 +163,20 @@ class Simulation:
             self._warn_of_broken_proof(subject)
         return None
 
+    def run_long(self) -> Result | None:
+        """After `run`, take a few runs that pass a threshold, such as the size of a cache. Raises SpecError and OutOfBudget."""
+        settings = [x.setting for x in self._subjects if x.setting.is_meant and not x.setting.numbers]
+        if not (settings and self._in_place and "requests" in self._free and "requests" in self._bounds.uses):
+            return None
+        self._settings.append(setting := evolve(min(settings, key=lambda x: abs(x.nodes - 3)), is_long=True))
+        if (prepared := self._prepare(setting, [LONG_LIMITS])) is None:
+            return None
+        subject = _Subject(setting, 0, *prepared)
+        for _ in range(LONG_RUNS):
+            if not subject.is_done and (result := self._run_once(subject, is_suspect=False)) is not None:
+                return result
+        return None
+
     def _compile_if_worthwhile(self, subject: _Subject, steps: float) -> None:
         """The first runs in CPython find the shallow mistakes, and show which values the guessed types need."""
         if steps >= COMPILED_STEPS and subject.runs.cost >= FIRST_STEPS and self._options.engine != "python":
@@ -222,6 +238,9 @@ class Simulation:
     def list_diagnostics(self) -> list[Diagnostic]:
         """Return the warnings, and the notes about violations outside what the spec claims."""
         diagnostics = list(self._diagnostics.values())
+        if self._subjects and find_schedulers() is None:
+            text = "without a C compiler, the simulator takes only a few random steps, which miss most deep bugs."
+            diagnostics.append(Diagnostic(NoteCode.NATIVE_UNAVAILABLE, text))
         unchecked = (goal.name for goal in self.list_goal_results() if not goal.holds)
         for name in filterfalse(self._diagnostics.__contains__, unchecked):
             reason = "No simulated run has ended with a quorum, a request to spare and a quiet network."
@@ -303,15 +322,17 @@ class Simulation:
         """Return runs with the first of the limits that the model accepts, and the limits from there on."""
         base: Any = raise_bounds(self._model, (*setting.constants, *setting.numbers))
         for index, (state, requests) in enumerate(() if base is None else limits):
-            most = min(
-                [requests, *(each.max_simulated for each in list_consistency_models(type(base)).values())]
-            )
+            monitors = {} if setting.is_long else list_consistency_models(type(base))
+            most = min([requests, *(each.max_simulated for each in monitors.values())])
             constants, model = lift(base, self._bounds.uses, state, most), base
-            if base.crashes and base.restarts and self._has_any_crashes:
+            if base.crashes and base.restarts and self._has_any_crashes and not setting.is_long:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):
                 for pair in clamp(base, constants).items():
                     model = raise_bounds(model, (pair,)) or model
+                if setting.is_long:
+                    instance = self._instantiate(model, without=list_consistency_models(type(model)))
+                    return Runs(instance, instance, {}, (), in_place=True), limits
                 return self._create_runs(model, {} if setting.numbers else self._goals), limits[index:]
         return None
 
@@ -333,12 +354,12 @@ class Simulation:
         other = self._instantiate(duplicating) if duplicating else instance
         return Runs(instance, other, goals, lemmas, in_place=self._in_place)
 
-    def _instantiate(self, model: Model[Any]) -> SimulatedModel:
+    def _instantiate(self, model: Model[Any], without: Collection[str] = ()) -> SimulatedModel:
         declaration = declare_written(model, deepcopy(guesses_for(type(model), constants_of(self._model))))
-        properties = (
-            each for each in (*declaration.properties, *declaration.lemmas) if each.kind != "sometimes"
+        properties = (x for x in (*declaration.properties, *declaration.lemmas) if x.kind != "sometimes")
+        instance = SimulatedModel(
+            declaration, [x for x in properties if x.name in self._names and x.name not in without]
         )
-        instance = SimulatedModel(declaration, [each for each in properties if each.name in self._names])
         instance.poll = self._poll
         return instance
 
@@ -360,7 +381,8 @@ class Simulation:
         runs, seed = subject.runs, f"{self._options.seed or 0} {self._settings.index(subject.setting)}"
         confine = runs.instance.declaration.guard.call
         with listing_at_most(MAX_VALUES):
-            finding: Violated | Stalled | None = confine(partial(runs.take, is_suspect=is_suspect), seed)
+            take = runs.take_long if subject.setting.is_long else partial(runs.take, is_suspect=is_suspect)
+            finding: Violated | Stalled | None = confine(take, seed)
             if isinstance(finding, Stalled) and not confine(
                 self._bounds.is_stuck_anyway, runs.instance, finding
             ):
@@ -402,7 +424,8 @@ class Simulation:
             )
         except Unconfirmed as reason:
             text = f"{what} in a simulated run that cannot be replayed. {reason}"
-            self._diagnostics[name] = Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text)
+            code = NoteCode.BEYOND_CLAIMS if setting.is_long else WarningCode.BEHAVIOURS_ABANDONED
+            self._diagnostics[f"{name} in a long run" if setting.is_long else name] = Diagnostic(code, text)
             subject.is_done = True
             return None
         constants = dict(finding.constants)
@@ -429,6 +452,7 @@ class Simulation:
         least = {
             name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *self._bounds.uses)
         }
+        least = {} if subject.setting.is_long else least  # lowering a bound takes a dozen replays
         return Reporter(self._model, subject.runs.instance, least, self._free, self._options, self._shortens)
 
     def _warn_of_broken_proof(self, subject: _Subject) -> None:

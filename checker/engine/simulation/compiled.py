@@ -77,7 +77,8 @@ class CompiledSteps:
             "excuse_escape": (ctypes.c_bool, pointer),
             "pack_events": (ctypes.c_int, pointer, pointer, ctypes.c_int, pointer),
         }
-        self._library = library.build(source.format(self.starts, self.commands), declaration.name, functions)
+        path = library.build(source.format(self.starts, self.commands), declaration.name)
+        self._library = library.bind(path, functions)
         self._packet, self._codec = source.packet, source.codec
         self.state_bytes: int = self._library.measure_state()
         self.memory = library.allocate(self._library.measure_steps())
@@ -191,7 +192,7 @@ class _Source:
             *(f"#define {name} {text}" for name, text in macros.items()),
             *self._list_data(starts, commands),
         ]
-        parts = library.format_declarations(), '#include "steps.h"', self._unit.text(), *lines
+        parts = '#include "steps.h"', self._unit.text(), *lines
         return "\n".join([*parts, '#include "steps.c"\n'])
 
     def _format_call(self, call: Call) -> str:

@@ -5,13 +5,13 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from enum import IntEnum, auto
-from functools import cache
 from mmap import ACCESS_COPY, mmap
 from pathlib import Path
 from typing import Any
 
 from attrs import evolve
 
+from checker.engine.native.loading import load
 from checker.lang.errors import CallError
 
 MAX_NODES, MAX_IN_PLACE_NODES, MAX_TIMERS = 63, 16, 62
@@ -86,7 +86,7 @@ Options = _define_struct(
 Setup = _define_struct(
     "Setup",
     ctypes.c_int64,
-    "seed runs starts commands spare_requests timed max_delay has_others reports_losses is_haunted drops_errors",
+    "seed runs starts commands spare_requests check_period timed max_delay has_others reports_losses is_haunted drops_errors",
 )
 """`timed` has a bit for each timer with a duration, and a `max_delay` of -1 stands for None."""
 
@@ -103,7 +103,7 @@ def pack_message(serial: int, kind: int, sender: int, to: int) -> int:
     return serial << 32 | (kind & 0xFFFF) << 16 | sender << 8 | to
 
 
-def format_declarations() -> str:
+def _format_declarations() -> str:
     """Return the C for the constants, enums and structs of this module."""
     limits = {name: value for name, value in globals().items() if name.startswith(("MAX_", "MIN_"))}
     lines = [f"#define {name} {value}" for name, value in (limits | {"DISK_LOSSES": DISK_LOSSES}).items()]
@@ -126,17 +126,21 @@ def _format_field(name: str, kind: Any) -> str:
     return f"{'double' if kind is ctypes.c_double else f'int{8 * ctypes.sizeof(kind)}_t'} {name};"
 
 
-def build(text: str, name: str, functions: dict[str, Sequence[Any]]) -> Any:
-    """Compile and load C of this folder. Each function is given with its result and parameters. Raises CallError.
-
-    They are looked up at once, because a sandbox forbids that. A call keeps the interpreter's lock.
-    """
+def build(text: str, name: str) -> Path:
+    """Return the library for some C that includes files of this folder. Raises CallError."""
     from checker.engine.native import cache as build_cache
     from checker.engine.native.compiler import require_compiler
-    from checker.engine.native.loading import load
 
-    unit = build_cache.Unit(text, name, Path(__file__).parent)
-    library = load(build_cache.build(unit, evolve(require_compiler(), quick=True)), ctypes.PyDLL)
+    unit = build_cache.Unit(_format_declarations() + text, name, Path(__file__).parent)
+    return build_cache.build(unit, evolve(require_compiler(), quick=True))
+
+
+def bind(path: Path, functions: dict[str, Sequence[Any]]) -> Any:
+    """Load a library whose calls keep the interpreter's lock. Each function is given with its result and parameters.
+
+    They are looked up at once, because a sandbox forbids that. Raises CallError.
+    """
+    library = load(path, ctypes.PyDLL)
     for function, (result, *parameters) in functions.items():
         getattr(library, function).restype, getattr(library, function).argtypes = result, parameters
     return library
@@ -147,10 +151,18 @@ def allocate(size: int) -> Any:
     return (ctypes.c_char * size).from_buffer(mmap(-1, size, access=ACCESS_COPY))
 
 
-@cache
-def load_schedulers() -> Any:
-    """Return the schedulers and the network. Raises CallError if they cannot be compiled."""
-    sources = "".join(f'#include "{name}.c"\n' for name in ("run", "partitions", "calm", "network"))
+def build_schedulers() -> Path:
+    """Return the library of the schedulers and the network. Raises CallError."""
+    return build(
+        "".join(f'#include "{name}.c"\n' for name in ("run", "partitions", "calm", "network")), "schedulers"
+    )
+
+
+_loaded: list[Any] = []
+
+
+def load_schedulers(path: Path) -> None:
+    """Use this library from now on. Raises CallError."""
     pointer, value = ctypes.c_void_p, ctypes.py_object
     run = [ctypes.POINTER(each) for each in (Options, Rates, Traits)]
     in_place = (pointer, *run, ctypes.POINTER(Setup), ctypes.POINTER(Totals), pointer, value)
@@ -160,18 +172,20 @@ def load_schedulers() -> Any:
         "measure_network": (ctypes.c_size_t,),
         "play_in_place": (ctypes.POINTER(Event), *in_place),
     }
-    library = build(format_declarations() + sources, "schedulers", functions)
+    library = bind(path, functions)
     names = (
         "PyObject_CallFunction PyTuple_GetItem PyLong_AsLongLong PyFloat_AsDouble Py_DecRef PyErr_NoMemory"
     )
     addresses = [ctypes.cast(getattr(ctypes.pythonapi, name), pointer) for name in names.split()]
     library.bind_python((pointer * 7)(*addresses, id(None)))
-    return library
+    _loaded[:] = [library]
 
 
-@cache
 def find_schedulers() -> Any:
-    """Return the same, or None. The first call must not be made in a sandbox."""
-    with suppress(CallError):
-        return None if sys.platform == "emscripten" else load_schedulers()
-    return None
+    """Return the library, or None without a C compiler. The first call must not be made in a sandbox."""
+    if not _loaded:
+        with suppress(CallError):
+            if sys.platform != "emscripten":
+                load_schedulers(build_schedulers())
+        _loaded.append(None)
+    return _loaded[0]

@@ -43,7 +43,7 @@ typedef struct {
     Setup setup;
     Totals totals;
     bool is_eager, is_haunted, may_fork, is_unchecked;
-    int collected, step_began, oldest, ticks, fork_count, listed_node;
+    int checks, collected, step_began, oldest, ticks, fork_count, listed_node;
     Moment now;
     Fork forks[MAX_FORKS];    /* the latest ones, in a ring */
     int tick_serials[MAX_TICKS];
@@ -82,7 +82,7 @@ static void drop(Network *n, int serial)
 
 static void check(Network *n, bool is_last)
 {
-    if (!n->is_unchecked && !is_last) return;
+    if (!is_last && (!n->is_unchecked || ++n->checks % n->setup.check_period)) return;
     n->is_unchecked = false;
     int outcome = ask_steps(n, STEP_CHECK, is_last, n->is_eager);
     if (outcome >= OUTCOME_CUT) stop(n, outcome);
@@ -299,7 +299,7 @@ static int64_t call_network(Calls *calls, int function, int first, int second)
 static void boot(Network *n)
 {
     memset(&n->now, 0, offsetof(Moment, marks));
-    n->collected = n->ticks = n->fork_count = 0, n->oldest = 1;
+    n->checks = n->collected = n->ticks = n->fork_count = 0, n->oldest = 1;
     n->is_eager = chance(&n->run, EAGER_RUNS), n->is_unchecked = true;
     n->may_fork = keeps_old_messages(n);
     n->is_haunted = n->may_fork && n->setup.is_haunted;

@@ -21,7 +21,7 @@ from checker.engine.simulation.cluster import (
     Taken,
 )
 from checker.engine.simulation.in_place import InPlaceSteps, Watch
-from checker.engine.simulation.library import Outcome, Setup, Step, Totals, allocate, load_schedulers
+from checker.engine.simulation.library import Outcome, Setup, Step, Totals, allocate, find_schedulers
 from checker.engine.simulation.scheduler import Run
 from checker.lang.system_cluster import LOSE_DISK, TICK
 
@@ -30,6 +30,9 @@ if TYPE_CHECKING:
 
 SPARE_REQUESTS = 2
 """How many of its requests a haunted run leaves to its forks, unless it has few."""
+
+FEW_REQUESTS = 12
+"""Invariants take longer as the state grows. So a run with more requests than this evaluates them ever more rarely."""
 
 _AT_NODE = {Step.CRASH: CRASH, Step.RESTART: RESTART, Step.LOSE_DISK: LOSE_DISK}
 
@@ -46,7 +49,7 @@ class Network:
     """The memory and the `totals` of the runs in place of one instance, with duplicates or without."""
 
     def __init__(self, watch: Watch) -> None:
-        self._library, self._watch, self.totals = load_schedulers(), watch, Totals()
+        self._library, self._watch, self.totals = find_schedulers(), watch, Totals()
         self._memory = allocate(self._library.measure_network())
 
     def play(
@@ -74,6 +77,7 @@ class Network:
             starts=len(steps.starts),
             commands=len(steps.commands),
             spare_requests=SPARE_REQUESTS if is_haunted and model.requests > 2 * SPARE_REQUESTS else 0,
+            check_period=1 + (model.requests // FEW_REQUESTS) ** 2,
             timed=watch.timed,
             max_delay=-1 if max_delay is None else max_delay,
             has_others=has_others,

@@ -15,6 +15,7 @@ from contextlib import suppress
 from copy import deepcopy
 from functools import partial
 from random import Random
+from traceback import walk_tb
 from typing import TYPE_CHECKING, NamedTuple
 
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, SimulatedModel, Trace, Violated
@@ -32,15 +33,19 @@ from checker.engine.simulation.scheduler import (
     Run,
     Style,
     draw_calm,
+    draw_long,
     draw_partitions,
     draw_succession,
 )
 from checker.engine.simulation.shortening import drop_duplicates, repeat, reproduce, shorten
+from checker.frontend.code_tracer import TooManyIterations, limit_iterations
 from checker.frontend.declared import Property
 from checker.lang.errors import CallError, SpecError
 from checker.lang.freezing import Misfit
 from checker.lang.goals import Goal
 from checker.lang.guesses import Guesses
+from checker.lang.owners import is_spec_file
+from checker.lang.wrappers import as_written
 
 if TYPE_CHECKING:
     from checker.engine.simulation.compiled import CompiledSteps
@@ -81,6 +86,9 @@ MAX_SETBACKS = 4
 
 MAX_CUT_SHARE = 0.5
 """CPython takes over again if compiled code cannot finish more than this share of its runs."""
+
+LONG_ITERATIONS = 300_000
+"""Maximum number of iterations of the spec's loops in a long run. A property may take exponential time in its length."""
 
 MAX_OBSERVED = 1500
 """Maximum number of states and messages from which the types of compiled code are guessed."""
@@ -143,6 +151,29 @@ class Runs:
             return self._take_in_place(Random(f"{seed} in place {self._in_place_steps}"))
         self.count += 1
         return self._take_whole(seed, is_suspect=is_suspect)
+
+    def take_long(self, seed: str) -> Violated | None:
+        """Take a run in place that makes all requests of the instance. A property that is too slow for that is dropped."""
+        random, instance = Random(f"{seed} long {self.count}"), self.instance
+        if self._watch is None or self._network is None or not instance.start(random):
+            return None
+        steps = InPlaceSteps(instance, self._watch, instance.starts, random)
+        codes = [x for x in instance.declaration.guard.statics.codes.values() if is_spec_file(x.co_filename)]
+        self.count += 1
+        try:
+            with limit_iterations(codes, LONG_ITERATIONS):
+                run = draw_long(random, instance.model.requests)
+                suspect = self._network.play(instance, steps, run, random, is_haunted=False)
+            if suspect is not None:
+                repeat(instance, [suspect.start], suspect.list_steps())
+        except Violated as violation:
+            return violation
+        except TooManyIterations as error:
+            running = {frame.f_code for frame, _ in walk_tb(error.__traceback__)}
+            kept = [x for x in instance.properties if as_written(x.function).__code__ not in running]
+            self.instance = SimulatedModel(instance.declaration, kept)
+            self.instance.poll, self._watch = instance.poll, Watch(self.instance)
+        return None
 
     def compile(self) -> None:
         """Compile the steps, unless that has been tried or the spec rules it out. It must not run in the sandbox."""

@@ -246,6 +246,13 @@ def draw_calm(random: Random, turns: Sequence[int] = CALM_TURNS, driver: int = -
     return Run(Scheduler.CALM, rates, turns, driver)
 
 
+def draw_long(random: Random, requests: int) -> Run:
+    """Return a calm run with turns for this many requests. Its driver seldom changes, so that most are accepted."""
+    run = draw_calm(random, [3 * requests])
+    rare = {name: rate / 4 for name, rate in run.rates.items() if name in ("move", "noise", "cut", "crash")}
+    return run._replace(rates={**run.rates, **rare, "request": 0.7, "whole": 0.5})
+
+
 def draw_split(random: Random, message: Message) -> Run:
     """Return a test for a phantom vote: a node that has just counted an old message may take a minority for a quorum.
 

@@ -10,6 +10,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.engine.search.budget import Budget, Meter
+from checker.engine.simulation.library import build_schedulers, load_schedulers
 from checker.engine.tables.engine import load_library
 from checker.lang.errors import CallError, counted
 from checker.teaching.environment import environment_error, timeout_error
@@ -61,6 +62,7 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
     scenarios = read_scenarios(exercise)
     with closing(Program(submission, limits, scenarios[0].lab)) as program:
         load_library()  # before any node starts, so that the compiler has their memory
+        load_schedulers(build_schedulers())
         checks: list[Check] = []
         failures: dict[int, Player] = {}
         # The second pass only shows a check the traces that were found after it.

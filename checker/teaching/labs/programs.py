@@ -12,6 +12,7 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.engine.simulation.library import build_schedulers
 from checker.engine.tables.system import MAX_BOUNDED_NODES
 from checker.installation.processes import module_command
 from checker.lang.errors import CallError
@@ -154,7 +155,8 @@ class Program:
             cls = type(self._lab)
             modules = {} if lab_file is None else read_program(lab_file, is_answer=False).sources
             place = cls.__module__ if lab_file is None else f"lab/{lab_file.name}"
-            files = {f"lab/{name}.py": text for name, text in modules.items()}
+            files = {f"lab/{name}.py": text.encode() for name, text in modules.items()}
+            files["schedulers.so"] = build_schedulers().read_bytes()  # another user may not read the cache
             # It does the work of a whole cluster.
             limits = evolve(self._limits, cpu_s=MAX_BOUNDED_NODES * self._limits.cpu_s)
             command = self._prepare_python(limits, files, lab=f"{place}:{cls.__name__}")
@@ -198,7 +200,7 @@ class Program:
         interpreter = ["node"] if self._file.suffix.lower() in JAVASCRIPT else []
         return limit_command([*interpreter, f"./{self._file.name}"], folder, self._limits)
 
-    def _prepare_python(self, limits: Limits, files: Mapping[str, str], **settings: str) -> str:
+    def _prepare_python(self, limits: Limits, files: Mapping[str, bytes], **settings: str) -> str:
         assert self._python is not None
         setup = {
             "sources": self._python.sources,
@@ -207,9 +209,9 @@ class Program:
             "names": [self._lab.fired_timers, self._lab.grader_messages],
         }
         folder = self._create_folder()
-        for name, text in {**files, "solution.json": json.dumps(setup | settings)}.items():
+        for name, data in {**files, "solution.json": json.dumps(setup | settings).encode()}.items():
             (folder / name).parent.mkdir(exist_ok=True)
-            (folder / name).write_text(text, encoding="utf-8")
+            (folder / name).write_bytes(data)
         return limit_command(module_command("checker.teaching.host", "solution.json"), folder, limits)
 
     def _create_folder(self) -> Path:

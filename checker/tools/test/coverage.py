@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 
+from checker.engine.simulation.library import find_schedulers
 from checker.lang.errors import counted
 from checker.tools.test.disks import MAX_RESTARTS
 from checker.tools.test.interface import Network, Receive, Request, Restart, Timeout
@@ -64,6 +65,8 @@ def describe_omissions(runner: Runner, checked: Sequence[Property]) -> list[str]
         lines.append(f"`{LINEARIZABLE}` ignores what a {monitor.checker.name} lacks: {_list_names(ignored)}")
     if manifest.max_nodes is None and system.nodes < 5:
         lines.append(f"no cluster of more than {counted(system.nodes, 'node')} was tested (see `max_nodes`)")
+    if find_schedulers() is None:
+        lines.append("without a C compiler, the simulator took plain random steps, which miss most deep bugs")
     if monitor.may_fire is not None:
         lines.append("timers fired only where `may_fire` allows it")
     return [line for line in lines if line]
