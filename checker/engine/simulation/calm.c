@@ -149,7 +149,7 @@ static void play_split(Run *r, int node, int sender)
 
 enum { TIMEOUTS = 4 };    /* that each leader gets to be elected and to replicate */
 
-static const double CUT_SHORT[] = { 0.9, 0.8, 0.15 };    /* the first, second and any later leader is cut off */
+static const double CUT_SHORT[] = { 0.9, 0.8, 0.35 };    /* the first, second and any later leader is cut off */
 static const double RETURNS = 0.7;                       /* the leader before the last returns */
 
 /* A former leader may not stand again until it has heard of its successor, whose first message has no value yet. */
@@ -162,8 +162,19 @@ static void depose(Run *r, int successor, int since)
         }
 }
 
+/* The driver replicates over links that hold messages back, so its majority may get older entries without its own. */
+static void catch_up(Run *r, uint64_t majority)
+{
+    r->group = majority, r->rates.hold = 0.25;
+    for (int left = 1 + below(r, TIMEOUTS); left; left--) {
+        fire_timers(r, r->driver);
+        settle(r);
+    }
+    r->rates.hold = 0;
+}
+
 /* The driver is the first of the `majority`. */
-static void reign(Run *r, const int *majority, int count, bool is_cut_short)
+static void reign(Run *r, const int *majority, int count, bool is_cut_short, bool may_catch_up)
 {
     for (int i = 0; i < TIMEOUTS; i++) {
         r->group = as_set(majority, count);
@@ -173,6 +184,7 @@ static void reign(Run *r, const int *majority, int count, bool is_cut_short)
             r->group = as_set(majority, 1 + below(r, greatest(1, count - 1)));
             collect(r);
             settle(r);
+            if (may_catch_up) catch_up(r, as_set(majority, count));
             return;
         }
     }
@@ -196,7 +208,8 @@ static void play_succession(Run *r, const Options *options)
         for (int i = 0; i < r->held.length; i++) since = greatest(since, r->held.item[i].serial);
         shuffle(r, nodes + 1, list_members(all_nodes(r) & ~only(next), nodes + 1));
         if (number == 1) put_last(r->group, nodes + 1, size - 1);    /* it must not hear of the first value */
-        reign(r, nodes, size / 2 + 1, chance(r, CUT_SHORT[least(number, 2)]));
+        bool is_cut_short = chance(r, CUT_SHORT[least(number, 2)]);
+        reign(r, nodes, size / 2 + 1, is_cut_short, number > 1);
     }
 }
 

@@ -53,28 +53,32 @@ MAX_ORDERS = 32
 """A consistency model gets room for twice this number of partial orders of a history."""
 
 
+def declare_widely(instance: SimulatedModel, guesses: Guesses, values: Iterable[object]) -> Declaration:
+    """Add some values of an instance to the guesses, and return a declaration with room around them and no network."""
+    for value in (*values, *instance.list_commands(), *(start.world for start in instance.starts)):
+        guesses.observe(value, guesses.unnamed, given=True)
+    guesses.saturate()
+    model: Any = instance.declaration.model
+    return declare_written(evolve(model, fifo=False, max_in_flight=1), guesses)
+
+
 class CompiledSteps:
-    """The steps of an instance in C. `guesses` summarise the values that its runs have had.
+    """The steps of an instance in C, with the types of a `declaration` from `declare_widely`.
 
     Raises SpecError if the spec is outside the compiled subset, CallError if the compiler fails, and Misfit or
     Unrepresentable if a first state or a command does not fit.
     """
 
-    def __init__(self, instance: SimulatedModel, watch: Watch, guesses: Guesses) -> None:
-        self.starts, commands = instance.starts, instance.list_commands()
+    def __init__(self, instance: SimulatedModel, watch: Watch, declaration: Declaration) -> None:
+        self.starts, commands, self.state = instance.starts, instance.list_commands(), declaration.state
         self.commands = Random(0).sample(commands, MAX_COMMANDS) if commands[MAX_COMMANDS:] else commands
-        for value in (*self.commands, *(start.world for start in self.starts)):
-            guesses.observe(value, guesses.unnamed, given=True)
-        guesses.saturate()
-        model: Any = instance.declaration.model
-        declaration = declare_written(evolve(model, fifo=False, max_in_flight=1), guesses)
         source = _Source(instance, watch, declaration)
         pointer, size = ctypes.c_void_p, ctypes.c_size_t
         functions: dict[str, Sequence[Any]] = {
             "measure_steps": (size,),
             "measure_state": (size,),
             "prepare_steps": (None, pointer),
-            "excuse_escape": (ctypes.c_bool, pointer),
+            "locate_escape": (ctypes.c_int, pointer),
             "pack_events": (ctypes.c_int, pointer, pointer, ctypes.c_int, pointer),
         }
         path = library.build(source.format(self.starts, self.commands), declaration.name)
@@ -84,9 +88,9 @@ class CompiledSteps:
         self.memory = library.allocate(self._library.measure_steps())
         self._library.prepare_steps(self.memory)
 
-    def excuse(self) -> bool:
-        """Note that CPython has found nothing in the last suspect. Return False if C had found a property false."""
-        return bool(self._library.excuse_escape(self.memory))
+    def locate_escape(self) -> int:
+        """Return the line of C at which the last run has escaped."""
+        return int(self._library.locate_escape(self.memory))
 
     def save_packets(self, events: Any, count: int) -> tuple[int, Callable[[int], Any]]:
         """Return how many events of the last run are within their types, and the function for the packet of each."""
@@ -207,6 +211,7 @@ class _Source:
             "HAS_SAME_OPERATIONS(a, b)": layouts.call(
                 "equal", operations, "&a->operations", "&b->operations"
             ),
+            "IS_STATE_OUTSIDE_TYPE(p)": self._format_bound_test(self._declaration.state),
             "REMEMBERS": int(self._watch.remembers),
             "NODES": model.nodes,
             "REQUESTS": model.requests,
@@ -217,20 +222,26 @@ class _Source:
     def _define_packets(self) -> dict[str, object]:
         layouts, packet = self._layouts, self.packet
         if self.codec is None:
-            return {"PACKET": "char", "PACKET_WORDS": 0, "IS_OUTSIDE_TYPE(p)": "false", "PACK(words, p)": ""}
+            return {
+                "PACKET": "char",
+                "PACKET_WORDS": 0,
+                "IS_PACKET_OUTSIDE_TYPE(p)": "false",
+                "PACK(words, p)": "",
+            }
         bits, is_union = layouts.widths.of(packet), layouts.representation(packet.fields[2][1]) == "union"
         return {
             "PACKET": layouts.name(packet),
             "PACKETS": layouts.name(self._calls["LIST_PACKETS"].type),
             "PACKET_WORDS": words_for(bits),
             "TYPE_OF(p)": "(p)->message.tag" if is_union else 0,
-            "IS_OUTSIDE_TYPE(p)": layouts.call("bound", packet, "p")
-            if list_bound_sites(layouts, packet)
-            else 0,
+            "IS_PACKET_OUTSIDE_TYPE(p)": self._format_bound_test(packet),
             "PACK(words, p)": layouts.call("pack", packet, "p", "words", "0")
             if bits > WORD
             else f"*words = {layouts.call('code', packet, 'p')}",
         }
+
+    def _format_bound_test(self, kind: FiniteType) -> str:
+        return self._layouts.call("bound", kind, "p") if list_bound_sites(self._layouts, kind) else "false"
 
     def _list_data(self, starts: Sequence[Taken], commands: Sequence[Any]) -> Iterator[str]:
         worlds = [each.world for each in starts]

@@ -65,7 +65,8 @@ class Outcome(_Numbered):
     TAKEN = auto()
     CHANGED = auto()  # it has changed its node
     NOVEL = auto()  # a run has taken a branch that no earlier one has
-    CUT = auto()  # compiled code cannot go on
+    CUT = auto()  # compiled code cannot go on, because a state has left its type or the memory is full
+    ESCAPED = auto()  # it cannot go on for another reason, which may be an exception
     SUSPECTED = auto()  # it seems to have violated a property, or has raised an exception
 
 
@@ -90,9 +91,7 @@ Setup = _define_struct(
 )
 """`timed` has a bit for each timer with a duration, and a `max_delay` of -1 stands for None."""
 
-Totals = _define_struct(
-    "Totals", ctypes.c_int64, "runs steps offers cost split_cost cut outcome start events"
-)
+Totals = _define_struct("Totals", ctypes.c_int64, "runs steps offers cost split_cost outcome start events")
 """The counts of all runs in place so far. The last three fields describe the last run."""
 
 Event = _define_struct("Event", ctypes.c_int32, "step node value")

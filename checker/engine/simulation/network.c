@@ -328,11 +328,9 @@ static bool take_run(Network *n, const Options *options, const Rates *rates, int
         else resume(n, slot), play_split(&n->run, n->forks[slot].message.to, n->forks[slot].message.sender);
         n->totals.outcome = OUTCOME_TAKEN;
     }
-    n->totals.cut += n->totals.outcome == OUTCOME_CUT;
     if (n->totals.outcome == OUTCOME_TAKEN || n->totals.outcome == OUTCOME_CUT) {
         n->totals.outcome = OUTCOME_REFUSED;
         if (!_setjmp(n->run.landing)) check(n, true), stop(n, ask_steps(n, STEP_END, 0, 0));
-        n->totals.cut += n->totals.outcome == OUTCOME_CUT;
     }
     int64_t cost = n->totals.steps - steps + (n->totals.offers - offers) / OFFERS_PER_STEP;
     n->totals.cost += slot < 0 && cost < MIN_COST ? MIN_COST : cost;

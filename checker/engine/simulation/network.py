@@ -87,7 +87,11 @@ class Network:
         )
         calls = (None, steps.list_functions()) if isinstance(steps, InPlaceSteps) else (steps.memory, ())
         log = self._library.play_in_place(self._memory, *run.encode(nodes), setup, self.totals, *calls)
-        if (outcome := Outcome(self.totals.outcome)) not in (Outcome.SUSPECTED, Outcome.NOVEL):
+        if (outcome := Outcome(self.totals.outcome)) not in (
+            Outcome.NOVEL,
+            Outcome.ESCAPED,
+            Outcome.SUSPECTED,
+        ):
             return None
         events = [(each.step, each.node, each.value) for each in log[: self.totals.events]]
         if isinstance(steps, InPlaceSteps):

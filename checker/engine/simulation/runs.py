@@ -84,8 +84,11 @@ SUCCESSION_SHARE = 0.2
 MAX_SETBACKS = 4
 """Maximum number of exceptions that are followed up, of traces that turn out to need a duplicate, and of false alarms."""
 
-MAX_CUT_SHARE = 0.5
-"""CPython takes over again if compiled code cannot finish more than this share of its runs."""
+ESCAPE_SHARE, MAX_ESCAPES = 0.25, 0.1
+"""The share of the budget for the runs that compiled code cannot finish, and of such runs at which CPython takes over."""
+
+MAX_COMPILATIONS = 3
+"""The steps are compiled again if a run has outgrown a guessed type."""
 
 LONG_ITERATIONS = 300_000
 """Maximum number of iterations of the spec's loops in a long run. A property may take exponential time in its length."""
@@ -123,10 +126,13 @@ class Runs:
         self._watch = Watch(instance) if in_place and find_schedulers() else None
         self._network = Network(self._watch) if self._watch else None
         self._compiled: CompiledSteps | None = None
-        self._values: list[object] | None = []  # some states and messages, until they are needed to compile
+        self._guesses = deepcopy(adapter.table) if (adapter := instance.declaration.adapter) else Guesses()
+        self._values: list[object] = []  # some states and messages that the guesses do not have yet
+        self._escapes = Counter[int]()  # by their line of C
+        self._compilations = self._compiled_runs = 0
         self._novel: list[tuple[SimulatedModel, Suspect]] = []
         self.count = self._whole_count = self._whole_steps = self._in_place_steps = self._false_alarms = 0
-        self._in_place_cost = self._succession_cost = 0.0
+        self._in_place_cost = self._succession_cost = self._escape_cost = 0.0
         self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
@@ -176,19 +182,26 @@ class Runs:
         return None
 
     def compile(self) -> None:
-        """Compile the steps, unless that has been tried or the spec rules it out. It must not run in the sandbox."""
-        values, self._values, watch = self._values, None, self._watch
+        """Compile the steps if there are new values, unless the spec rules that out. It must not run in the sandbox."""
+        watch, values = self._watch, self._values
         if not values or watch is None or watch.has_own_actions or not watch.reads.isdisjoint(_NETWORK_NAMES):
             return
         from checker.engine.native.layout.literals import Unrepresentable
-        from checker.engine.simulation.compiled import CompiledSteps  # small models never need the compiler
+        from checker.engine.simulation.compiled import (
+            CompiledSteps,
+            declare_widely,
+        )  # small models need no compiler
 
-        adapter = self.instance.declaration.adapter
-        guesses = deepcopy(adapter.table) if adapter else Guesses()
+        self._values, compiled, self._compiled = [], self._compiled, None
         with suppress(SpecError, CallError, Misfit, Unrepresentable):
-            for value in values:
-                guesses.observe(value, guesses.unnamed, given=True)
-            self._compiled = CompiledSteps(self.instance, watch, guesses)
+            declaration = declare_widely(self.instance, self._guesses, values)
+            if compiled is None or (
+                compiled.state != declaration.state and self._compilations < MAX_COMPILATIONS
+            ):
+                self._compilations, self._compiled_runs, self._escapes = self._compilations + 1, 0, Counter()
+                compiled = CompiledSteps(self.instance, watch, declaration)
+            self._compiled = compiled
+        self._compilations = self._compilations if self._compiled else MAX_COMPILATIONS
 
     def repeat_novel_runs(self, is_done: Callable[[], bool]) -> None:
         """Repeat in CPython the compiled runs that were the first to take some branch, the rarest first."""
@@ -242,36 +255,52 @@ class Runs:
         """Continue a trace, or start anew. Raises Violated if the run has a finding that the model's own actions repeat."""
         assert self._watch is not None
         assert self._network is not None
-        compiled, totals, whole_steps = (
-            None if prefix else self._compiled,
-            self._network.totals,
-            instance.steps,
-        )
+        compiled, totals = None if prefix else self._compiled, self._network.totals
         steps = compiled or InPlaceSteps(instance, self._watch, prefix[-1:] or self.instance.starts, random)
-        runs, cost = totals.runs, totals.cost
+        runs, cost, count = totals.runs, totals.cost, BATCH if compiled else 1
+        suspect = self._network.play(instance, steps, run, random, count=count, is_haunted=is_haunted)
+        self.count += totals.runs - runs
+        self._compiled_runs += totals.runs - runs if compiled else 0
+        self._charge(totals.cost - cost, self._find_speed_up(compiled))
+        if isinstance(steps, InPlaceSteps) and not self._compilations and len(self._values) < MAX_OBSERVED:
+            self._values += steps.build_world(), *map(steps.get_packet, range(len(steps.packets))[:0:-8])
+        if suspect is None:
+            return
+        if suspect.outcome is Outcome.NOVEL:
+            self._novel.append((instance, suspect))
+        elif compiled and suspect.outcome is Outcome.ESCAPED:
+            self._finish_escaped(instance, compiled, suspect, random)
+        else:
+            self._repeat(instance, prefix, suspect)
+            self._false_alarms += compiled is not None
+            if self._false_alarms >= MAX_SETBACKS:
+                self._compiled, self._values = None, []
+
+    def _finish_escaped(
+        self, instance: SimulatedModel, compiled: CompiledSteps, run: Suspect, random: Random
+    ) -> None:
+        """Let CPython go on where compiled code has stopped, so that what it cannot represent is still explored."""
+        self._escapes[line := compiled.locate_escape()] += 1
+        if self._escapes[line] <= 2 or self._escape_cost < ESCAPE_SHARE * self._in_place_cost:
+            before = self._in_place_cost
+            trace = self._repeat(instance, (), run)
+            if self._compilations < MAX_COMPILATIONS:
+                self._values += (step.world for step in trace[-2:])
+            self._play_in_place(instance, trace, draw_calm(random), random, is_haunted=False)
+            self._escape_cost += self._in_place_cost - before
+        elif self._escapes.total() > MAX_ESCAPES * max(self._compiled_runs, 20 * BATCH):
+            self._compiled, self._values = None, []
+
+    def _repeat(self, instance: SimulatedModel, prefix: Trace, run: Suspect) -> Trace:
+        steps = instance.steps
         try:
-            count = BATCH if compiled else 1
-            suspect = self._network.play(instance, steps, run, random, count=count, is_haunted=is_haunted)
-            if (
-                isinstance(steps, InPlaceSteps)
-                and self._values is not None
-                and len(self._values) < MAX_OBSERVED
-            ):
-                self._values += steps.build_world(), *map(steps.get_packet, range(len(steps.packets))[:0:-8])
-            if suspect is not None and suspect.outcome is Outcome.NOVEL:
-                self._novel.append((instance, suspect))
-            elif suspect is not None:
-                repeat(instance, prefix or [suspect.start], suspect.list_steps())
-                self._false_alarms += compiled is not None and not compiled.excuse()
+            return repeat(instance, prefix or [run.start], run.list_steps())
         finally:
-            taken, replayed = totals.cost - cost, instance.steps - whole_steps
-            self.count, self._in_place_steps = (
-                self.count + totals.runs - runs,
-                self._in_place_steps + taken + replayed,
-            )
-            self._in_place_cost += taken / self._find_speed_up(compiled) + replayed / SPEED_UP
-        if self._false_alarms >= MAX_SETBACKS or totals.cut > MAX_CUT_SHARE * totals.runs:
-            self._compiled = None
+            self._charge(instance.steps - steps, SPEED_UP if self._compiled is None else 1)
+
+    def _charge(self, steps: int, speed_up: float) -> None:
+        self._in_place_steps += steps
+        self._in_place_cost += steps / speed_up
 
     def _find_speed_up(self, compiled: CompiledSteps | None) -> float:
         if compiled is not None:

@@ -4,8 +4,6 @@
  * escapes both for an exception and for a value that it cannot hold. CPython tells which it was by replaying the run.
  */
 
-enum { MAX_EXCUSES = 2 };    /* replays without an exception, after which an escape at that site only ends a run */
-
 typedef struct {
     State state;
     int serial;
@@ -18,7 +16,6 @@ typedef struct {
     int serial;
     State *now, *next, *consumed, states[3];    /* `consumed` is `now` without the event of a step */
     Saved forks[MAX_FORKS];
-    uint8_t excuses[MAX_SITES];
     PACKET packets[MAX_MESSAGES];
 } Simulated;
 
@@ -122,11 +119,10 @@ static int take_step(Simulated *s, int function, int node, int value)
 static int try_step(Simulated *s, int function, int node, int value)
 {
     asking = &s->worker;
-    s->worker.site = 0;
     if (!_setjmp(s->worker.landing)) return take_step(s, function, node, value);
     if (function == STEP_OFFER) return true;    /* the delivery escapes again */
-    if (s->excuses[s->worker.site] >= MAX_EXCUSES) return OUTCOME_CUT;
-    return s->drops_errors ? OUTCOME_REFUSED : OUTCOME_SUSPECTED;
+    if (IS_STATE_OUTSIDE_TYPE(s->now)) return OUTCOME_CUT;
+    return s->drops_errors ? OUTCOME_REFUSED : OUTCOME_ESCAPED;
 }
 
 static void reset(Simulated *s, int start)
@@ -185,11 +181,9 @@ void prepare_steps(Simulated *s)
     s->calls.call = call_compiled;
 }
 
-/* CPython has found nothing in the last suspect. Returns true if that was an escape, and not a false property. */
-bool excuse_escape(Simulated *s)
+int locate_escape(const Simulated *s)
 {
-    s->excuses[s->worker.site]++;
-    return s->worker.site;
+    return s->worker.line;
 }
 
 /* Packs the message of each event. Returns the number of events before the first whose message is outside its type. */
@@ -197,7 +191,7 @@ int pack_events(Simulated *s, const Event *events, int count, uint64_t *words)
 {
     for (int i = 0; i < count; i++, words += PACKET_WORDS) {
         if (events[i].step != STEP_DELIVER && events[i].step != STEP_COPY) continue;
-        if (IS_OUTSIDE_TYPE(&s->packets[events[i].value])) return i;
+        if (IS_PACKET_OUTSIDE_TYPE(&s->packets[events[i].value])) return i;
         PACK(words, &s->packets[events[i].value]);
     }
     return count;

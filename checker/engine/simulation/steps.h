@@ -3,11 +3,11 @@
 
 #define UNLIKELY(condition) __builtin_expect(!!(condition), 0)
 
-enum { MAX_SITES = 4096 };    /* of branches, and of escapes; further ones share their counters */
+enum { MAX_SITES = 4096 };    /* two for each branch; further branches share them */
 
 typedef struct Worker {
     jmp_buf landing;
-    int site;                 /* of the last escape */
+    int line;                 /* of the last escape */
     bool has_news;
     bool reached[MAX_SITES];
 } Worker;
@@ -17,7 +17,7 @@ static Worker *asking;
 
 [[noreturn, gnu::cold]] static void escape_at(Worker *w, int line)
 {
-    w->site = 1 + line % (MAX_SITES - 1);
+    w->line = line;
     _longjmp(w->landing, 1);
 }
 #define escape(w) escape_at(w, __LINE__)
