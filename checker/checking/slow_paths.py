@@ -33,7 +33,7 @@ def list_slow_paths(declaration: Declaration) -> Iterator[Diagnostic]:
     for method in [*list_overrides(cls), *_list_replaced_handlers(cls)][:1]:
         yield _note(
             f"`{getattr(method, '__name__', method)}` replaces a method of `System`, so each step builds the state of the "
-            "whole cluster. The simulator then takes a tenth of its usual steps. Add an action instead, if you can.",
+            "whole cluster. The simulator then takes a hundredth of its usual steps. Add an action instead, if you can.",
             source.at_function(method),
         )
     for owner, name in [*list_guarded_values(declaration)][:1]:

@@ -14,7 +14,7 @@ OPTIONAL_STATES = 1_500_000
 PYTHON_COST, ESCAPE_COST = 50, 2_000
 """What a state costs if the spec cannot be compiled, and a step that generated code leaves to CPython."""
 
-# -- the simulator. Node classes take ten steps for each of these. --
+# -- the simulator. Node classes take ten steps for each of these, or a hundred if they are compiled. --
 
 STEPS = 40_000
 """The budget of the stage. Most deep bugs of consensus protocols appear within half of it."""
@@ -50,7 +50,7 @@ WEIGHTS, NUMBERS_WEIGHT = {3: 4, 5: 4}, 0.5
 """How the steps are shared between the sizes, and each further range of numbers. Any other size has the weight 1."""
 
 IN_PLACE_WEIGHTS = {3: 16, 5: 9}
-"""The same for node classes. They take ten times the steps, so a small share serves the other sizes."""
+"""The same for node classes. They take far more steps, so a small share serves the other sizes."""
 
 # -- the unbounded network. Effort counts stored states and computed rows. --
 

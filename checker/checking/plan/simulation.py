@@ -3,9 +3,9 @@
 A pass is only a sample. A counterexample is not: it is shortened, and replayed by the reference engine.
 The budget counts steps, and the runs are seeded, so the outcome is the same on every machine.
 
-Node classes get ten times as many steps as other clusters, because the simulator runs their methods directly.
-A model loses this speed if it overrides one of the standard actions, or has a method of its own called
-`receive`, `timeout`, `request` or `start`.
+Node classes get ten times as many steps as other clusters, because the simulator runs their methods directly, and ten
+times that once it has compiled them. A model loses both if it overrides one of the standard actions, or has a
+method of its own called `receive`, `timeout`, `request` or `start`.
 
 A finding is only a note if it needs more crashes than the spec declares, or more nodes although its quorums
 have a fixed size.
@@ -241,6 +241,9 @@ class Simulation:
         if self._subjects and find_schedulers() is None:
             text = "without a C compiler, the simulator takes only a few random steps, which miss most deep bugs."
             diagnostics.append(Diagnostic(NoteCode.NATIVE_UNAVAILABLE, text))
+        for obstacle in [each.runs.obstacle for each in self._subjects if each.runs.obstacle][:1]:
+            text = f"the simulator took a tenth of its usual steps, because it could not compile them: {obstacle}."
+            diagnostics.append(Diagnostic(NoteCode.SLOW_PATH, text))
         unchecked = (goal.name for goal in self.list_goal_results() if not goal.holds)
         for name in filterfalse(self._diagnostics.__contains__, unchecked):
             reason = "No simulated run has ended with a quorum, a request to spare and a quiet network."

@@ -1,13 +1,14 @@
 """The simulator: long, seeded runs of a few nodes under faults, each with a fault-free ending.
 
-`scheduler`, `calm` and `ending` know nothing about what a node is. Specs, adapters and labs each plug their nodes into them.
+`scheduler` and `ending` know nothing about what a node is. Specs, adapters and labs each plug their nodes into them.
 Runs of a spec use Python values and no types, so nothing that they find is trusted until the reference engine has replayed it.
 
 Runs of a spec stay within its `@boundary`, and lose no reply to a client. Refinements are left to random walks, and deadlocks
 to the searches. In an ending, the nodes outside the group are cut off if the network is lossy, and otherwise stay crashed.
 
-- `cluster`, `in_place`: a `Cluster` as the scheduler's nodes, and node classes as much faster ones.
-- `calm`: further schedulers, for the long runs that those can afford.
+- `run.c`, `partitions.c`, `calm.c`: the schedulers. `library` builds them.
+- `cluster`: any `Cluster` as the scheduler's nodes.
+- `network`: node classes as much faster ones, whose steps come from `in_place` (CPython) or from `compiled` (C).
 - `runs`, `progress`, `shortening`: the runs of one instance, its goals in an ending, and delta debugging.
 - `first_messages`: the default capacity of the network.
 

@@ -111,6 +111,7 @@ class Runs:
     """The runs of an `instance`. `duplicating` is the same with duplicates, or else the instance itself.
 
     The first real trace to a false lemma is kept in `broken`, and the first to an exception in `error`.
+    `obstacle` says why the steps are not compiled, once that has been tried.
     """
 
     def __init__(
@@ -137,6 +138,7 @@ class Runs:
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
         self.mismatched: set[str] = set()
+        self.obstacle = ""
         self.broken: Violated | None = None
         self.error: Violated | None = None
 
@@ -184,7 +186,13 @@ class Runs:
     def compile(self) -> None:
         """Compile the steps if there are new values, unless the spec rules that out. It must not run in the sandbox."""
         watch, values = self._watch, self._values
-        if not values or watch is None or watch.has_own_actions or not watch.reads.isdisjoint(_NETWORK_NAMES):
+        if watch is None or not values or self.obstacle:
+            return
+        if watch.has_own_actions:
+            self.obstacle = "the model has an action of its own"
+            return
+        if names := sorted(watch.reads & _NETWORK_NAMES):
+            self.obstacle = f"a property reads `{names[0]}`"
             return
         from checker.engine.native.layout.literals import Unrepresentable
         from checker.engine.simulation.compiled import (
@@ -192,16 +200,18 @@ class Runs:
             declare_widely,
         )  # small models need no compiler
 
-        self._values, compiled, self._compiled = [], self._compiled, None
-        with suppress(SpecError, CallError, Misfit, Unrepresentable):
+        self._values, compiled = [], self._compiled
+        try:
             declaration = declare_widely(self.instance, self._guesses, values)
             if compiled is None or (
                 compiled.state != declaration.state and self._compilations < MAX_COMPILATIONS
             ):
                 self._compilations, self._compiled_runs, self._escapes = self._compilations + 1, 0, Counter()
-                compiled = CompiledSteps(self.instance, watch, declaration)
-            self._compiled = compiled
-        self._compilations = self._compilations if self._compiled else MAX_COMPILATIONS
+                self._compiled = CompiledSteps(self.instance, watch, declaration)
+        except (SpecError, CallError) as error:
+            self.obstacle, self._compiled = error.problem.what, None
+        except Misfit, Unrepresentable:
+            self.obstacle, self._compiled = "a first state or a request does not fit its type", None
 
     def repeat_novel_runs(self, is_done: Callable[[], bool]) -> None:
         """Repeat in CPython the compiled runs that were the first to take some branch, the rarest first."""
@@ -274,7 +284,7 @@ class Runs:
             self._repeat(instance, prefix, suspect)
             self._false_alarms += compiled is not None
             if self._false_alarms >= MAX_SETBACKS:
-                self._compiled, self._values = None, []
+                self.obstacle, self._compiled = "compiled steps have differed from CPython's", None
 
     def _finish_escaped(
         self, instance: SimulatedModel, compiled: CompiledSteps, run: Suspect, random: Random
@@ -289,7 +299,7 @@ class Runs:
             self._play_in_place(instance, trace, draw_calm(random), random, is_haunted=False)
             self._escape_cost += self._in_place_cost - before
         elif self._escapes.total() > MAX_ESCAPES * max(self._compiled_runs, 20 * BATCH):
-            self._compiled, self._values = None, []
+            self.obstacle, self._compiled = "too many runs have values that compiled code cannot hold", None
 
     def _repeat(self, instance: SimulatedModel, prefix: Trace, run: Suspect) -> Trace:
         steps = instance.steps
