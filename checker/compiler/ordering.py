@@ -3,7 +3,8 @@
 Python breaks a tie by position. If the positions are arbitrary, as in a set, a tie between different items is stuck.
 
 Integers, strings and tuples of them have an order. A tuple may end in values without one, as in
-`sorted(nodes.items())`, and then a tie on the values before them is stuck.
+`sorted(nodes.items())`, and then a tie on the values before them is stuck. A tie between equal items is not, because
+Python orders tuples by their first items that differ.
 """
 
 import ast
@@ -111,8 +112,10 @@ def _decorate(
         domain.qualifiers, element, type=SeqType(element.type, None, MUTABLE), at=ctx.at(node)
     )
     if not is_complete:  # on a tie, Python would compare the parts that have no order
-        text = "pairs if sum(1 for a, _ in pairs for b, _ in pairs if a == b) == len(pairs) else stuck"
-        return ctx.template(text, node, pairs=pairs), False
+        stuck = ctx.stuck("a tie has no order", node)
+        return ctx.share(
+            pairs, "pairs", lambda pairs: build.conditional(_no_ties(ctx, pairs), pairs, stuck)
+        ), False
     return pairs, key is not domain.item and is_unordered(items.type)
 
 

@@ -93,7 +93,7 @@ class TooManyIterations(BaseException):
 
 @contextmanager
 def limit_iterations(functions: Iterable[CodeType], most: int) -> Iterator[None]:
-    """Raise TooManyIterations once some functions have jumped `most` times. Unlike time, that is the same everywhere."""
+    """Raise TooManyIterations once some functions have jumped or begun `most` times. Unlike time, that is the same everywhere."""
     monitoring, tool, jumps = sys.monitoring, _reserve_tool(), count()
     events = [
         (code, monitoring.get_local_events(tool, code)) for each in functions for code in nested_code(each)
@@ -103,10 +103,11 @@ def limit_iterations(functions: Iterable[CodeType], most: int) -> Iterator[None]
         if next(jumps) >= most:
             raise TooManyIterations
 
-    monitoring.register_callback(tool, monitoring.events.JUMP, count_jump)
+    for event in (counted := (monitoring.events.JUMP, monitoring.events.PY_START)):
+        monitoring.register_callback(tool, event, count_jump)
     try:
         for code, others in events:
-            monitoring.set_local_events(tool, code, others | monitoring.events.JUMP)
+            monitoring.set_local_events(tool, code, others | sum(counted))
         yield
     finally:
         for code, others in events:

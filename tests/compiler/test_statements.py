@@ -443,6 +443,7 @@ ORDINARY_CODE = {
     "optional arithmetic": "x = s.n if s.flag else None\nreturn x + 1",
     "sorted": "return tuple(sorted(s.log, key=lambda e: e.term, reverse=s.flag)), tuple(sorted(s.votes.values()))",
     "key of max": "return max(s.votes, key=lambda n: s.votes[n]), min(s.log, key=lambda e: -e.term, default=None)",
+    "tie between equal items": "return max([s.log, s.log], key=lambda log: (len(log), log))",
 }
 
 

@@ -27,7 +27,7 @@ from checker.frontend.declared import Action, Declaration
 from checker.frontend.reader import declare_written
 from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.freezing import Misfit, freeze, thaw
-from checker.lang.guesses import Guesses, restart_if_outgrown
+from checker.lang.guesses import Guesses, guesses_for, restart_if_outgrown
 from checker.lang.model import Model, constants_of, identify
 from checker.lang.types import Fault, FiniteType, Guess
 from checker.result.diagnostics import Diagnostic, NoteCode
@@ -35,7 +35,7 @@ from checker.result.exploration import ActionCount, Exploration, Move, Violation
 from checker.result.larger import Larger, Sample, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
-MAX_SHORTENINGS = 4
+MAX_SHORTENINGS, LONG_TRACE = 4, 200
 
 GROUP_HINT = "if these nodes need not make progress on their own, say which must: see `connected=` of `Goal`."
 GUARD_HINT = (
@@ -190,6 +190,12 @@ class Reporter:
         )
 
         sample = Sample(self.options.seed or 0, 1, len(trace) - 1, 0, len(trace[0].world.nodes))
+        if (
+            len(trace) > LONG_TRACE
+        ):  # its own values make better guesses than a probe, which is slow with such bounds
+            guesses = guesses_for(type(model), constants_of(model))
+            guesses.absorb(_observe(trace[::-4]))
+            guesses.needs_probe = False
 
         @restart_if_outgrown
         def attempt() -> Result | SpecError:

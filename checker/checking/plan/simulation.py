@@ -327,7 +327,12 @@ class Simulation:
         for index, (state, requests) in enumerate(() if base is None else limits):
             monitors = {} if setting.is_long else list_consistency_models(type(base))
             most = min([requests, *(each.max_simulated for each in monitors.values())])
-            constants, model = lift(base, self._bounds.uses, state, most), base
+            uses = {
+                name: use
+                for name, use in self._bounds.uses.items()
+                if name in self._free or not setting.is_long
+            }
+            constants, model = lift(base, uses, state, most), base
             if base.crashes and base.restarts and self._has_any_crashes and not setting.is_long:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):

@@ -42,7 +42,7 @@ from checker.lang.guesses import Guesses
 from checker.lang.source import at_function
 from checker.lang.system_cluster import LOSE_DISK, TICK
 from checker.lang.thawed import seal
-from checker.lang.types import FiniteType, SeqType, TupleType
+from checker.lang.types import FiniteType, Guess, SeqType, TupleType
 from checker.lang.values import Bag
 from checker.lang.wrappers import as_written
 
@@ -136,7 +136,7 @@ class _Source:
     def _list_methods(self) -> Iterator[tuple[str, str]]:
         """Yield the methods that `steps.c` needs, each with the types of its parameters."""
         known = self._instance.known
-        if self.packet.count():
+        if not self._compiler.unit.types.is_empty(self.packet):
             yield from (("run_receive", "w packet"), ("list_packets", "node step"))
         if self._watch.timers:
             yield from ((name, "w node timer") for name in ("run_timeout", "may_fire", "fired"))
@@ -211,7 +211,7 @@ class _Source:
             "HAS_SAME_OPERATIONS(a, b)": layouts.call(
                 "equal", operations, "&a->operations", "&b->operations"
             ),
-            "IS_STATE_OUTSIDE_TYPE(p)": self._format_bound_test(self._declaration.state),
+            "FIND_BROKEN_BOUND(p)": self._format_bound_test(self._declaration.state),
             "REMEMBERS": int(self._watch.remembers),
             "NODES": model.nodes,
             "REQUESTS": model.requests,
@@ -244,6 +244,9 @@ class _Source:
         return self._layouts.call("bound", kind, "p") if list_bound_sites(self._layouts, kind) else "false"
 
     def _list_data(self, starts: Sequence[Taken], commands: Sequence[Any]) -> Iterator[str]:
+        sites = list_bound_sites(self._layouts, self._declaration.state)
+        flags = ", ".join("true" if site.guess is Guess.NONE else "false" for site in sites)
+        yield f"static const bool IS_DECLARED_BOUND[] = {{ false, {flags} }};"
         worlds = [each.world for each in starts]
         empty = [evolve(x, in_flight=Bag(), links=x.links.map(lambda _: ())) for x in worlds]
         yield f"static const State STARTS[] = {self._format_values(self._declaration.state, empty)};"

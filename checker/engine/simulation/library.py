@@ -65,7 +65,9 @@ class Outcome(_Numbered):
     TAKEN = auto()
     CHANGED = auto()  # it has changed its node
     NOVEL = auto()  # a run has taken a branch that no earlier one has
-    CUT = auto()  # compiled code cannot go on, because a state has left its type or the memory is full
+    CUT = (
+        auto()
+    )  # compiled code cannot go on, because a state exceeds a declared bound, or the memory is full
     ESCAPED = auto()  # it cannot go on for another reason, which may be an exception
     SUSPECTED = auto()  # it seems to have violated a property, or has raised an exception
 
@@ -87,7 +89,7 @@ Options = _define_struct(
 Setup = _define_struct(
     "Setup",
     ctypes.c_int64,
-    "seed runs starts commands spare_requests check_period timed max_delay has_others reports_losses is_haunted drops_errors",
+    "seed runs starts commands spare_requests check_period timed max_delay has_others reports_losses is_haunted is_prefix drops_errors",
 )
 """`timed` has a bit for each timer with a duration, and a `max_delay` of -1 stands for None."""
 

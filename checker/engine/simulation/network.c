@@ -43,7 +43,7 @@ typedef struct {
     Setup setup;
     Totals totals;
     bool is_eager, is_haunted, may_fork, is_unchecked;
-    int checks, collected, step_began, oldest, ticks, fork_count, listed_node;
+    int spare_requests, checks, collected, step_began, oldest, ticks, fork_count, listed_node;
     Moment now;
     Fork forks[MAX_FORKS];    /* the latest ones, in a ring */
     int tick_serials[MAX_TICKS];
@@ -115,7 +115,8 @@ static int take(Network *n, int function, int node, int value)
     n->totals.steps++;
     if (outcome == OUTCOME_REFUSED || (outcome == OUTCOME_IDLE && keeps_old_messages(n))) return outcome;
     n->events[n->now.events++] = (Event){ function, node, value };
-    if (outcome >= OUTCOME_CUT || n->now.events == MAX_EVENTS) stop(n, outcome);
+    if (outcome >= OUTCOME_CUT) stop(n, outcome);
+    if (n->now.events == MAX_EVENTS) stop(n, OUTCOME_TAKEN);
     if (outcome == OUTCOME_IDLE || function == STEP_TICK) return outcome;
     uint64_t timers = n->now.timers[node];
     read_node(n, node);
@@ -233,8 +234,8 @@ static void fire(Network *n, int node, int timer)
 static bool request(Network *n, int node)
 {
     check(n, false);
-    int commands = n->setup.commands, spare = n->may_fork ? n->setup.spare_requests : 0;
-    if (has(n->now.down, node) || ask_steps(n, STEP_COUNT_REQUESTS_LEFT, 0, 0) <= spare) return false;
+    int commands = n->setup.commands;
+    if (has(n->now.down, node) || ask_steps(n, STEP_COUNT_REQUESTS_LEFT, 0, 0) <= n->spare_requests) return false;
     for (int left = least(3, (commands + 2) / 3); left; left--)    /* a node may refuse some and accept others */
         if (act(n, STEP_REQUEST, node, below(&n->run, commands))) return true;
     return false;
@@ -301,8 +302,8 @@ static void boot(Network *n)
     memset(&n->now, 0, offsetof(Moment, marks));
     n->checks = n->collected = n->ticks = n->fork_count = 0, n->oldest = 1;
     n->is_eager = chance(&n->run, EAGER_RUNS), n->is_unchecked = true;
-    n->may_fork = keeps_old_messages(n);
-    n->is_haunted = n->may_fork && n->setup.is_haunted;
+    n->may_fork = keeps_old_messages(n) && !n->setup.is_prefix, n->spare_requests = n->setup.spare_requests;
+    n->is_haunted = keeps_old_messages(n) && n->setup.is_haunted;
     ask_steps(n, STEP_RESET, n->totals.start = below(&n->run, n->setup.starts), n->setup.drops_errors);
     for (int node = 0; node < n->run.traits.size; node++) read_node(n, node);
     post(n);
@@ -313,7 +314,7 @@ static void resume(Network *n, int slot)
 {
     n->now = n->forks[slot].moment;
     n->collected = n->step_began = n->now.serial;
-    n->may_fork = false, n->is_haunted = true;
+    n->may_fork = false, n->is_haunted = true, n->spare_requests = 0;
     ask_steps(n, STEP_RESTORE, slot, 0);
 }
 

@@ -61,8 +61,12 @@ class Network:
         *,
         count: int = 1,
         is_haunted: bool,
+        leaves: int = 0,
     ) -> Suspect | None:
-        """Take `count` runs with the same rates and their forks, but stop at a suspect."""
+        """Take `count` runs with the same rates and their forks, but stop at a suspect.
+
+        A run that `leaves` some requests is a prefix for later ones. It has no forks, and is always returned.
+        """
         model, watch, is_interpreted = instance.model, self._watch, isinstance(steps, InPlaceSteps)
         max_delay, has_others = getattr(model, "max_delay", None), is_interpreted and bool(instance.others)
         nodes = SimpleNamespace(
@@ -76,28 +80,28 @@ class Network:
             runs=count,
             starts=len(steps.starts),
             commands=len(steps.commands),
-            spare_requests=SPARE_REQUESTS if is_haunted and model.requests > 2 * SPARE_REQUESTS else 0,
+            spare_requests=SPARE_REQUESTS if is_haunted and model.requests > 2 * SPARE_REQUESTS else leaves,
             check_period=1 + (model.requests // FEW_REQUESTS) ** 2,
             timed=watch.timed,
             max_delay=-1 if max_delay is None else max_delay,
             has_others=has_others,
             reports_losses=has_others or watch.sees_network,
             is_haunted=is_haunted,
+            is_prefix=bool(leaves),
             drops_errors=instance.drops_errors,
         )
         calls = (None, steps.list_functions()) if isinstance(steps, InPlaceSteps) else (steps.memory, ())
         log = self._library.play_in_place(self._memory, *run.encode(nodes), setup, self.totals, *calls)
-        if (outcome := Outcome(self.totals.outcome)) not in (
-            Outcome.NOVEL,
-            Outcome.ESCAPED,
-            Outcome.SUSPECTED,
-        ):
+        outcome = Outcome(self.totals.outcome)
+        if not leaves and outcome not in (Outcome.NOVEL, Outcome.ESCAPED, Outcome.SUSPECTED):
             return None
         events = [(each.step, each.node, each.value) for each in log[: self.totals.events]]
         if isinstance(steps, InPlaceSteps):
             length, packet_at = len(events), lambda at: steps.get_packet(events[at][2])
         else:
             length, packet_at = steps.save_packets(log, len(events))
+            if outcome is Outcome.SUSPECTED and length < len(events):  # it may need wider types
+                outcome = Outcome.ESCAPED
         is_bag = nodes.is_duplicating and not model.fifo and max_delay is None
         list_steps = partial(self._list_steps, steps, events[:length], packet_at, is_bag=is_bag)
         return Suspect(outcome, steps.starts[self.totals.start], list_steps)

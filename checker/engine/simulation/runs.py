@@ -90,14 +90,24 @@ ESCAPE_SHARE, MAX_ESCAPES = 0.25, 0.1
 MAX_COMPILATIONS = 3
 """The steps are compiled again if a run has outgrown a guessed type."""
 
-LONG_ITERATIONS = 300_000
+LONG_BRANCHES, LONG_SPARE_REQUESTS = 25, 10
+"""How many short runs go on from the end of a long one, and how many requests it leaves to them."""
+
+LONG_ITERATIONS = 600_000
 """Maximum number of iterations of the spec's loops in a long run. A property may take exponential time in its length."""
 
 MAX_OBSERVED = 1500
 """Maximum number of states and messages from which the types of compiled code are guessed."""
 
+_EXPONENTIAL = frozenset({"subsets", "maps", "permutations", "combinations", "product"})
+"""No budget can stop these functions, so a spec that names one gets no long runs."""
+
 _NETWORK_NAMES = frozenset({"in_flight", "links", "waited", "fifo", "max_in_flight"})
 """A compiled state has no network, so no property may read these."""
+
+
+type _Batch = tuple[SimulatedModel, Run, int, bool]
+"""What decides some runs in place: their instance, parameters and seed, and whether they are haunted."""
 
 
 class Stalled(NamedTuple):
@@ -129,6 +139,8 @@ class Runs:
         self._compiled: CompiledSteps | None = None
         self._guesses = deepcopy(adapter.table) if (adapter := instance.declaration.adapter) else Guesses()
         self._values: list[object] = []  # some states and messages that the guesses do not have yet
+        self._last_batch: _Batch | None = None
+        self._retry: _Batch | None = None
         self._escapes = Counter[int]()  # by their line of C
         self._compilations = self._compiled_runs = 0
         self._novel: list[tuple[SimulatedModel, Suspect]] = []
@@ -161,19 +173,24 @@ class Runs:
         return self._take_whole(seed, is_suspect=is_suspect)
 
     def take_long(self, seed: str) -> Violated | None:
-        """Take a run in place that makes all requests of the instance. A property that is too slow for that is dropped."""
+        """Take a run in place that makes most requests of the instance, and short runs with more faults from its end.
+
+        A property that is too slow for such states is dropped.
+        """
         random, instance = Random(f"{seed} long {self.count}"), self.instance
-        if self._watch is None or self._network is None or not instance.start(random):
+        if self._watch is None or not instance.start(random):
             return None
-        steps = InPlaceSteps(instance, self._watch, instance.starts, random)
         codes = [x for x in instance.declaration.guard.statics.codes.values() if is_spec_file(x.co_filename)]
+        if any(_EXPONENTIAL.intersection(code.co_names) for code in codes):
+            return None
         self.count += 1
         try:
             with limit_iterations(codes, LONG_ITERATIONS):
-                run = draw_long(random, instance.model.requests)
-                suspect = self._network.play(instance, steps, run, random, is_haunted=False)
-            if suspect is not None:
-                repeat(instance, [suspect.start], suspect.list_steps())
+                suspects = self._play_long(random)
+            if suspects:
+                repeat(
+                    instance, [suspects[0].start], [step for each in suspects for step in each.list_steps()]
+                )
         except Violated as violation:
             return violation
         except TooManyIterations as error:
@@ -182,6 +199,29 @@ class Runs:
             self.instance = SimulatedModel(instance.declaration, kept)
             self.instance.poll, self._watch = instance.poll, Watch(self.instance)
         return None
+
+    def _play_long(self, random: Random) -> list[Suspect]:
+        """Return the parts of a run that seems to violate a property, if there is one."""
+        instance, watch, network = self.instance, self._watch, self._network
+        assert watch is not None
+        assert network is not None
+        steps, run = (
+            InPlaceSteps(instance, watch, instance.starts, random),
+            draw_long(random, instance.model.requests),
+        )
+        prefix = network.play(instance, steps, run, random, is_haunted=False, leaves=LONG_SPARE_REQUESTS)
+        assert prefix is not None
+        if prefix.outcome is Outcome.SUSPECTED:
+            return [prefix]
+        starts = [prefix.start._replace(world=steps.build_world(is_whole=True))]
+        for _ in range(LONG_BRANCHES):
+            steps, run = (
+                InPlaceSteps(instance, watch, starts, random),
+                draw_partitions(random, turns=TURNS[:2]),
+            )
+            if branch := network.play(instance, steps, run, random, is_haunted=False):
+                return [prefix, branch]
+        return []
 
     def compile(self) -> None:
         """Compile the steps if there are new values, unless the spec rules that out. It must not run in the sandbox."""
@@ -208,6 +248,7 @@ class Runs:
             ):
                 self._compilations, self._compiled_runs, self._escapes = self._compilations + 1, 0, Counter()
                 self._compiled = CompiledSteps(self.instance, watch, declaration)
+                self._retry = self._last_batch if compiled else None  # it may have ended at a finding
         except (SpecError, CallError) as error:
             self.obstacle, self._compiled = error.problem.what, None
         except Misfit, Unrepresentable:
@@ -249,8 +290,11 @@ class Runs:
         else:
             run, is_haunted = _draw_run(random, has_many=model.nodes > 3, has_clients=self._watch.records)
         instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance
+        retry, self._retry = self._retry, None
+        instance, run, seed, is_haunted = retry or (instance, run, random.getrandbits(63), is_haunted)
+        self._last_batch = instance, run, seed, is_haunted
         try:
-            self._play_in_place(instance, (), run, random, is_haunted=is_haunted)
+            self._play_in_place(instance, (), run, Random(seed), is_haunted=is_haunted)
         except Violated as violation:
             return self._follow_up(instance, violation, random)
         finally:
@@ -299,7 +343,12 @@ class Runs:
             self._play_in_place(instance, trace, draw_calm(random), random, is_haunted=False)
             self._escape_cost += self._in_place_cost - before
         elif self._escapes.total() > MAX_ESCAPES * max(self._compiled_runs, 20 * BATCH):
-            self.obstacle, self._compiled = "too many runs have values that compiled code cannot hold", None
+            event = run.list_steps()[-1].arguments[-1:]
+            names = (getattr(each, "message", each) for each in event)
+            where = "".join(
+                f", as at `{each if isinstance(each, str) else type(each).__name__}`" for each in names
+            )
+            self.obstacle, self._compiled = f"compiled code leaves too many steps to CPython{where}", None
 
     def _repeat(self, instance: SimulatedModel, prefix: Trace, run: Suspect) -> Trace:
         steps = instance.steps

@@ -248,7 +248,7 @@ def draw_calm(random: Random, turns: Sequence[int] = CALM_TURNS, driver: int = -
 
 def draw_long(random: Random, requests: int) -> Run:
     """Return a calm run with turns for this many requests. Its driver seldom changes, so that most are accepted."""
-    run = draw_calm(random, [3 * requests])
+    run = draw_calm(random, [2 * requests])
     rare = {name: rate / 4 for name, rate in run.rates.items() if name in ("move", "noise", "cut", "crash")}
     return run._replace(rates={**run.rates, **rare, "request": 0.7, "whole": 0.5})
 

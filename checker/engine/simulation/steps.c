@@ -104,7 +104,13 @@ static int take_step(Simulated *s, int function, int node, int value)
 #ifdef APPLY_TICK
     case STEP_TICK:
         APPLY_TICK(s->next, s->now);
-        return commit(s, false);
+        *s->now = *s->next;
+        return OUTCOME_TAKEN;
+    case STEP_IS_DUE: return IS_DUE(&s->now->nodes.at[node], value);
+    case STEP_FIND_OVERDUE:
+        for (int other = 0; other < NODES; other++)
+            if (IS_OVERDUE(&s->now->nodes.at[other])) return other;
+        return -1;
 #endif
     case STEP_CHECK: {
         /* A consistency model is slow, so it waits for the end of a run, unless that run is eager. */
@@ -120,8 +126,9 @@ static int try_step(Simulated *s, int function, int node, int value)
 {
     asking = &s->worker;
     if (!_setjmp(s->worker.landing)) return take_step(s, function, node, value);
-    if (function == STEP_OFFER) return true;    /* the delivery escapes again */
-    if (IS_STATE_OUTSIDE_TYPE(s->now)) return OUTCOME_CUT;
+    if (function == STEP_OFFER || function == STEP_IS_DUE) return true;    /* the step itself escapes again */
+    if (function == STEP_FIND_OVERDUE) return -1;
+    if (IS_DECLARED_BOUND[FIND_BROKEN_BOUND(s->now)]) return OUTCOME_CUT;
     return s->drops_errors ? OUTCOME_REFUSED : OUTCOME_ESCAPED;
 }
 
@@ -136,7 +143,6 @@ static void reset(Simulated *s, int start)
 static int64_t call_compiled(Calls *calls, int function, int first, int second)
 {
     Simulated *s = (Simulated *)calls;
-    [[maybe_unused]] Worker *worker = &s->worker;
     switch (function) {
     case STEP_GET_STATUS: return (int64_t)s->now->timers.at[first] << 1 | has(s->now->down, first);
     case STEP_COUNT_SENT: return s->serial;
@@ -146,13 +152,6 @@ static int64_t call_compiled(Calls *calls, int function, int first, int second)
         const PACKET *packet = &s->packets[second];
         return pack_message((Message){ second, TYPE_OF(packet), packet->sender, packet->to });
     }
-#endif
-#ifdef APPLY_TICK
-    case STEP_IS_DUE: return IS_DUE(&s->now->nodes.at[first], second);
-    case STEP_FIND_OVERDUE:
-        for (int node = 0; node < NODES; node++)
-            if (IS_OVERDUE(&s->now->nodes.at[node])) return node;
-        return -1;
 #endif
     case STEP_RESET: reset(s, first), s->drops_errors = second; return 0;
     case STEP_SAVE: s->forks[first] = (Saved){ *s->now, s->serial }; return 0;

@@ -5,7 +5,19 @@ from dataclasses import dataclass
 from random import Random
 
 import pytest
-from quorate import BaseNode, NoteCode, System, SystemState, always, frozen, on_request, on_timer
+from quorate import (
+    BaseNode,
+    NoteCode,
+    Role,
+    System,
+    SystemState,
+    always,
+    frozen,
+    on_message,
+    on_request,
+    on_timer,
+    subsets,
+)
 
 from checker.checking.plan.simulation import Simulation
 from checker.engine.search.options import CheckOptions
@@ -112,6 +124,77 @@ def test_a_violation_behind_a_value_that_no_guess_has_is_found(compilations, mon
     assert any(each.runs._compilations for each in simulation._subjects)
 
 
+class BacksOff(Streak):
+    delay: int = 1
+
+    def beat(self) -> None:
+        self.set_timer("beat")
+        if self.streak >= 6:
+            self.delay, self.beats = 10 * self.delay, self.beats + 1
+
+
+@frozen
+class BackingOff(Streaks, System[BacksOff]):
+    @always
+    def holds(self, w: SystemState[BacksOff]) -> bool:
+        return all(node.beats < 8 for node in w.nodes.values())
+
+
+@dataclass(frozen=True)
+class Report:
+    weight: int
+
+
+class Reporter(Streak):
+    def add(self, request: Add) -> None:
+        self.streak = self.streak + 1 if request.is_large else -1
+        self.send(self.me, Report(self.streak**4 if self.streak >= 7 else 0))
+
+    @on_message
+    def hear(self, m: Report) -> None:
+        self.beats = 2 if m.weight else 0
+
+
+@frozen
+class Reporting(Streaks, System[Reporter]): ...
+
+
+@pytest.mark.usefixtures("compiles_at_once")
+@pytest.mark.parametrize("cls", [BackingOff, Reporting], ids=["in a state", "in a message"])
+def test_a_violation_with_a_number_beyond_its_guess_is_found(cls):
+    simulation = prepare(cls())
+    assert simulation.run(3000).refuted == ("holds",)
+    assert any(each.runs._compilations for each in simulation._subjects)
+
+
+class Primary(Role, count=1):
+    def start(self) -> None:
+        self.set_timer("beat", 1)
+
+    @on_timer
+    def beat(self) -> None:
+        self.set_timer("beat", 1)
+
+
+class Backup(Role): ...
+
+
+@frozen
+class TimedRoles(System[Primary | Backup]):
+    @always
+    def holds(self, w: SystemState[Primary | Backup]) -> bool:
+        return len(w.nodes) > 0
+
+
+def test_a_compiled_run_may_begin_with_a_tick():
+    simulation = prepare(TimedRoles())
+    simulation.run(50)
+    first, run = simulation._subjects[0].runs, draw_calm(Random(0))
+    first.compile()
+    run = run._replace(rates={**run.rates, "other": 1})
+    assert first._network.play(first.instance, first._compiled, run, Random(0), is_haunted=False).list_steps()
+
+
 class Fragile(Streak):
     def add(self, request: Add) -> None:
         self.streak = self.streak + 1 if request.is_large else -1
@@ -193,6 +276,32 @@ def test_a_long_run_passes_a_threshold_and_drops_a_property_that_takes_exponenti
     result = simulation.run_long()
     assert result.refuted == ("keeps_all",)
     assert len(result.violated[0].trace.steps) == 102
+
+
+def count_paths(length: int) -> int:
+    return 1 if length < 2 else count_paths(length - 1) + count_paths(length - 2)
+
+
+@frozen
+class Recursive(Caches):
+    @always
+    def is_slow(self, w: SystemState[Cache]) -> bool:
+        return all(count_paths(node.served) > 0 for node in w.nodes.values())
+
+    keeps_all = None
+
+
+@frozen
+class Powerset(Recursive):
+    @always
+    def is_slow(self, w: SystemState[Cache]) -> bool:
+        return all(len(subsets(range(node.served))) > 0 for node in w.nodes.values())
+
+
+@pytest.mark.parametrize("cls", [Recursive, Powerset])
+def test_long_runs_end_although_a_property_has_no_loop_that_would_show_its_cost(cls):
+    simulation = prepare(cls())
+    assert (simulation.run(100), simulation.run_long()) == (None, None)
 
 
 def test_without_a_c_compiler_the_runs_are_plain_and_a_note_says_so(monkeypatch):

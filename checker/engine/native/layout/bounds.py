@@ -41,14 +41,18 @@ from checker.lang.types import (
 class BoundSite:
     """A bounded value inside a type: the path to it, and the text of its bound.
 
-    `is_open` is true for a guessed bound that CPython can still widen. `limit` is the upper bound, if a `limit_`
-    function reads it.
+    `limit` is the upper bound, if a `limit_` function reads it.
     """
 
     path: str
     bound: str
-    is_open: bool = False
+    guess: Guess = Guess.NONE
     limit: int | None = None
+
+    @property
+    def is_open(self) -> bool:
+        """True for a guessed bound that CPython can still widen."""
+        return self.guess is Guess.OPEN
 
     def with_prefix(self, prefix: str) -> BoundSite:
         """Return a copy with `prefix` prepended to the path."""
@@ -90,7 +94,7 @@ def _union_sites(layouts: BaseLayouts, type_: UnionType) -> list[BoundSite]:
 
 def _sequence_sites(layouts: BaseLayouts, type_: SeqType) -> list[BoundSite]:
     length = (
-        [BoundSite("", f"length <= {type_.limit}{type_.origin}", type_.guess is Guess.OPEN, type_.limit)]
+        [BoundSite("", f"length <= {type_.limit}{type_.origin}", type_.guess, type_.limit)]
         if type_.limit is not None
         else []
     )
@@ -110,9 +114,7 @@ def _size_site(type_: SetType | BagType) -> list[BoundSite]:
     universe_size = count_values(type_.item) if isinstance(type_, SetType) else None
     if type_.capacity is None or (universe_size is not None and universe_size <= type_.capacity):
         return []
-    return [
-        BoundSite("", f"size <= {type_.capacity}{type_.origin}", type_.guess is Guess.OPEN, type_.capacity)
-    ]
+    return [BoundSite("", f"size <= {type_.capacity}{type_.origin}", type_.guess, type_.capacity)]
 
 
 def _map_sites(layouts: BaseLayouts, type_: MapType) -> list[BoundSite]:
@@ -132,7 +134,7 @@ def _bag_sites(layouts: BaseLayouts, type_: BagType) -> list[BoundSite]:
 
 _SITES: dict[str, Callable[[BaseLayouts, Any], list[BoundSite]]] = {
     "int": lambda layouts, type_: (
-        [BoundSite("", str(type_), type_.guess is Guess.OPEN, type_.high)] if type_.low is not None else []
+        [BoundSite("", str(type_), type_.guess, type_.high)] if type_.low is not None else []
     ),
     "record": _fields_sites,
     "tuple": _tuple_sites,
