@@ -41,7 +41,7 @@ BUDGETS = {
             "STEPS",
             "The main simulation of a check: {} steps, and a hundred times that for compiled node classes",
         ),
-        (PLAN, "LONG_RUNS", "Long runs: {}, with bounds of {1[0]} and {1[1]} requests"),
+        (PLAN, "LONG_RUNS", "Long runs: {}, with bounds of {} and {} requests"),
         (PLAN, "STEPS_PER_STATE", "Simulating a small model: {} steps for each state, at least {} steps"),
         ("engine/simulation/shortening.py", "MAX_STEPS", "Shortening a simulated trace: {} steps"),
     ],

@@ -31,7 +31,7 @@ BRIEF_STEPS = 3_000
 COMPILED_STEPS, FIRST_STEPS = 5_000, 800
 """An instance whose share is at least the first number is compiled, once CPython has spent the second."""
 
-LONG_RUNS, LONG_LIMITS = 4, (600, 150)
+LONG_RUNS, LONG_BOUNDS, LONG_REQUESTS = 4, 600, 150
 """The number of runs that are long enough to pass a threshold, and how far their bounds and requests are raised."""
 
 FEWER_NODES_STEPS = 500, 4_000

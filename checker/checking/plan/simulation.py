@@ -27,7 +27,8 @@ from checker.checking.plan.budgets import (
     FIRST_STEPS,
     IN_PLACE_SUSPICION,
     IN_PLACE_WEIGHTS,
-    LONG_LIMITS,
+    LONG_BOUNDS,
+    LONG_REQUESTS,
     LONG_RUNS,
     NUMBERS_WEIGHT,
     STEPS,
@@ -169,7 +170,7 @@ class Simulation:
         if not (settings and self._in_place and "requests" in self._free and "requests" in self._bounds.uses):
             return None
         self._settings.append(setting := evolve(min(settings, key=lambda x: abs(x.nodes - 3)), is_long=True))
-        if (prepared := self._prepare(setting, [LONG_LIMITS])) is None:
+        if (prepared := self._prepare(setting, [(LONG_BOUNDS, LONG_REQUESTS)])) is None:
             return None
         subject = _Subject(setting, 0, *prepared)
         for _ in range(LONG_RUNS):
