@@ -65,7 +65,7 @@ def _without_coercions(value: Expr) -> Expr:
 def mark_grown_list(ctx: Context, type_: FiniteType, added: FiniteType) -> str:
     """Return the mark for a list to which a loop over a set has added items of the type `added`.
 
-    The loop checks a COMMUTING mark at run time. Timers get none, since repeating one in any order is harmless.
+    The loop must show a COMMUTING mark, or check it at run time. Timers get none, since repeating one in any order is harmless.
     """
     fields = _channel_fields(ctx, added)
     are_sent = fields is not None and "timer" not in fields

@@ -251,7 +251,7 @@ def _dict_of(ctx: Context, node: ast.expr, scope: Scope, hint: MapType | None) -
     ctx.require_immutable(key, ctx.at(node))
     pair = build.make_tuple([key, ctx.require_reusable(value, ctx.at(node))])
     pairs = collect(ctx, Domain(qualifiers, pair, ordered=True), SeqType, node)
-    if _are_keys_distinct(qualifiers, key):
+    if are_keys_distinct(qualifiers, key):
         return dicts.from_pairs(pairs, disorder(pairs.type))
     return dicts.deduplicate(ctx, pairs, node)
 
@@ -262,14 +262,15 @@ def _compile_entries(
     """Like `compile_pairs`, for code in which a key's last value wins. It is stuck if the order of a set decides that."""
     qualifiers, key, value = compile_pairs(ctx, node, scope, hint)
     domain = Domain(qualifiers, build.make_tuple([key, value]), ordered=True)
-    if disorder_mark(ctx, domain) != UNORDERED or _are_keys_distinct(qualifiers, key):
+    if disorder_mark(ctx, domain) != UNORDERED or are_keys_distinct(qualifiers, key):
         return qualifiers, key, value
     entries = items_domain(ctx, dicts.deduplicate(ctx, collect(ctx, domain, SeqType, node), node), "item")
     assert entries is not None
     return entries.qualifiers, build.tuple_item(entries.item, 0), build.tuple_item(entries.item, 1)
 
 
-def _are_keys_distinct(qualifiers: tuple[Qualifier, ...], key: Expr) -> bool:
+def are_keys_distinct(qualifiers: tuple[Qualifier, ...], key: Expr) -> bool:
+    """True if a key has another value in each iteration of some clauses."""
     loops = [clause for clause in qualifiers if isinstance(clause, For)]
     parts = list(_components(key, {q.name: q.value for q in qualifiers if isinstance(q, With)}))
     return all(any(_has_distinct_keys(loop, part) for part in parts) for loop in loops)

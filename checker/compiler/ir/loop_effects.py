@@ -4,7 +4,8 @@ The analysis follows each accumulator through the body. It may report a read or 
 none: an expression that it does not understand reads its operands whole, and storing its result is an assignment.
 """
 
-from collections.abc import Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum, auto
 
 from attrs import evolve, frozen
@@ -79,11 +80,23 @@ Cases = tuple[Part | Other | Items, ...]
 
 
 @frozen
+class Appended:
+    """An item that may be appended to a list. For a record, `first_field` is defined like the value of a `Key`."""
+
+    type: FiniteType
+    first_field: Expr | None = None
+
+
+@frozen
 class _Variable:
-    """`definition` computes the variable from the loop's item and from variables outside the loop, if possible."""
+    """`definition` computes the variable from the loop's item and from variables outside the loop, if possible.
+
+    `binding` is the expression to which the variable is bound, with the scope of that expression.
+    """
 
     cases: Cases
     definition: Expr | None = None
+    binding: tuple[Expr, _Scope] | None = None
 
 
 _Scope = Mapping[str, _Variable]
@@ -104,6 +117,8 @@ class Effects:
     def __init__(self, fold: Fold, functions: Mapping[str, Function]) -> None:
         self.reads: list[Path] = []
         self.short_circuits: list[Write] = []  # these parts decide whether an operand is evaluated
+        self.stored: dict[Path, set[nodes.Literal | None]] = defaultdict(set)  # None unless it is a constant
+        self.appended: dict[Path, list[Appended]] = defaultdict(list)
         self._functions = functions
         self._types: dict[object, FiniteType] = {
             name: value.type for name, value in zip(fold.accumulators, fold.initial, strict=True)
@@ -121,6 +136,8 @@ class Effects:
             else:
                 self._read((case,))
                 writes.append((path, Change.ASSIGN))
+                node = case.node if isinstance(case, Other) else None
+                self.stored[path].add(node if isinstance(node, nodes.Literal) else None)
         return tuple(dict.fromkeys(writes))
 
     def _read(self, cases: Cases, *steps: Key | Option) -> None:
@@ -186,7 +203,7 @@ class Effects:
         return Other(node)
 
     def _bind(self, value: Expr, scope: _Scope) -> _Variable:
-        return _Variable(self._visit(value, scope), _define(value, scope))
+        return _Variable(self._visit(value, scope), _define(value, scope), (value, scope))
 
     def _apply(self, node: Expr, subject: Part | Other | Items, scope: _Scope) -> Part | Other | Items:
         """Return the value of an expression that selects from its subject or updates it."""
@@ -240,6 +257,10 @@ class Effects:
             case _ if type(node) in _CHANGES:
                 if isinstance(node, nodes.And | nodes.Or):
                     self.short_circuits.append((path, _CHANGES[type(node)]))
+                elif isinstance(node, nodes.Concat):
+                    self.appended[path] += (
+                        item for more in node.parts[1:] for item in _list_items(more, scope)
+                    )
                 return _after(part, [(path, _CHANGES[type(node)])])
         self._read((part,))
         return Other(node)
@@ -316,6 +337,25 @@ def _merge(cases: Iterable[Part | Other | Items]) -> Cases:
         else:
             merged[id(case.node if isinstance(case, Other) else case)] = case
     return tuple(merged.values())
+
+
+def _list_items(node: Expr, scope: _Scope, *, is_item: bool = False) -> Iterator[Appended]:
+    """Describe the items that a sequence may have, or with `is_item`, the value itself."""
+    match node:
+        case Local(name) if name in scope and (binding := scope[name].binding):
+            yield from _list_items(*binding, is_item=is_item)
+        case nodes.Let(name, value, body):
+            variable = _Variable((), _define(value, scope), (value, scope))
+            yield from _list_items(body, {**scope, name: variable}, is_item=is_item)
+        case nodes.Coerce(value):
+            yield from _list_items(value, scope, is_item=is_item)
+        case nodes.MakeSeq(items) | nodes.MakeTuple(items) if not is_item:
+            for item in items:
+                yield from _list_items(item, scope, is_item=True)
+        case nodes.MakeRecord([first, *_]) if is_item:
+            yield Appended(node.type, _define(first, scope))
+        case _:
+            yield Appended(node.type.item if isinstance(node.type, SeqType) and not is_item else node.type)
 
 
 def _define(node: Expr, scope: _Scope) -> Expr | None:
