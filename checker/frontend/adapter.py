@@ -123,7 +123,8 @@ class Adapter:
         """Only confine the calls in this block, and skip their other guards, because their results decide nothing."""
         before, self._is_probing = self._is_probing, True
         try:
-            yield
+            with self._guard.undisturbed():
+                yield
         finally:
             self._is_probing = before
 

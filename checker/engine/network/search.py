@@ -88,7 +88,7 @@ def search_cluster(
         )
         search = _Search(tables, goals, meter, settings)
         try:
-            with gc_paused(), speculate(), tables.direct.installed():
+            with gc_paused(), speculate(), tables.direct.installed(), system.declaration.guard.undisturbed():
                 exploration = search.run()
         except Abandoned as name:
             raise Unsupported(

@@ -6,7 +6,7 @@ import re
 import types
 from collections.abc import Callable, Collection, Iterator
 from functools import partial
-from operator import call, is_
+from operator import attrgetter, call, is_
 from typing import Any
 
 from attrs import define
@@ -18,13 +18,15 @@ MISSING: Any = object()
 _MEMOS = ("_attrs_cached_hash", "_inverted_")
 """Attributes in which attrs and `enum.Flag` remember a result."""
 
+_read_contents = attrgetter("cell_contents")
+
 
 @define(eq=False)
 class Cell:
     """A mutable place. A run starts with `saved` in it, which differs from `original` where a fake stands in.
 
     It `is_users` if the user's code, and not only a package, keeps it. Its contents cannot change unless the
-    objects in its live `views` do, or the value of its `variable`, which is a namespace and a name.
+    objects in its live `views` do, or the value of its `variable`, which is a namespace and a name, or its `closure`.
     """
 
     name: str
@@ -39,6 +41,7 @@ class Cell:
     is_restorable: bool = True
     views: tuple[Collection[Any], ...] = ()
     variable: tuple[dict[str, Any], str] | None = None
+    closure: types.CellType | None = None
 
     def holds(self, contents: list[Any], expected: list[Any]) -> bool:
         """True if two readings agree."""
@@ -47,7 +50,7 @@ class Cell:
     @property
     def is_covered(self) -> bool:
         """True if a `Baseline` can show that the cell is unchanged, without reading it."""
-        return bool(self.views or self.variable)
+        return bool(self.views or self.variable or (self.closure is not None and self.saved))
 
     @property
     def title(self) -> str:
@@ -66,17 +69,21 @@ class Baseline:
         self._views = [view for cell in cells for view in cell.views]
         self._scopes = [cell.variable[0] for cell in cells if cell.variable]
         self._names = [cell.variable[1] for cell in cells if cell.variable]
+        self._closures = [cell.closure for cell in cells if cell.closure is not None and cell.is_covered]
         self._sizes = list(map(len, self._views))
         self._filled = list(filter(None, self._views))
         self._objects = list(self._read())
 
     def _read(self) -> Iterator[Any]:
         values = map(dict.get, self._scopes, self._names, itertools.repeat(MISSING))
-        return itertools.chain(values, *self._filled)
+        return itertools.chain(values, map(_read_contents, self._closures), *self._filled)
 
     def is_current(self) -> bool:
         """True if every view and variable holds the very same objects."""
-        return list(map(len, self._views)) == self._sizes and all(map(is_, self._read(), self._objects))
+        try:
+            return list(map(len, self._views)) == self._sizes and all(map(is_, self._read(), self._objects))
+        except ValueError:  # a variable of a closure has been deleted
+            return False
 
 
 def read_precision() -> list[Any]:

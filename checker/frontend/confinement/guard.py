@@ -19,7 +19,8 @@ import inspect
 import re
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from functools import cached_property, lru_cache, partial, wraps
 from types import FunctionType
 from typing import Any, cast
@@ -49,6 +50,8 @@ MAX_KEPT = 200
 
 _SPECIAL = re.compile("__(init|(attrs_)?post_init|del|eq|lt|hash|repr|str|[gs]etattr|deepcopy)__")
 _DRAWING = ("lanes", "lane_event", "lane_state")
+
+_undisturbed: ContextVar[Guard | None] = ContextVar("undisturbed", default=None)
 
 
 class Guard:
@@ -112,6 +115,20 @@ class Guard:
                 self._start()
             self.statics.uninstall()
 
+    @contextmanager
+    def undisturbed(self) -> Iterator[None]:
+        """In this block, compare the watched places only after each call, since the call before has restored them.
+
+        The block itself must not change any. The next call would be blamed for that, so no change goes unnoticed.
+        """
+        if self.is_needed:
+            self.include(())
+        token = _undisturbed.set(None if self.needs_sandbox else self)  # Quorate may use the same package
+        try:
+            yield
+        finally:
+            _undisturbed.reset(token)
+
     def wrap(self, function: Function, *, compares: bool = True) -> Function:
         """Confine a function of frozen values. Formulas hold new functions each time, so nothing `compares` them."""
         if not self.is_needed:
@@ -157,7 +174,7 @@ class Guard:
             if self._is_inside:
                 return function(*arguments)
             # The caller of a check may change a global between two steps.
-            if not self.statics.install_if_current():
+            if not self.statics.install_if_current(compares=_undisturbed.get() is not self):
                 self._start()
                 self.statics.install()
             try:

@@ -205,14 +205,17 @@ class Statics:
             self._baseline = cells.Baseline(self._cells)
         return changes
 
-    def install_if_current(self) -> bool:
-        """Put the fakes in place, unless something has changed while they were not."""
+    def install_if_current(self, *, compares: bool = True) -> bool:
+        """Put the fakes in place, unless something has changed while they were not.
+
+        Unless it `compares` them, the cells without a fake count as unchanged.
+        """
         if self._cached > MAX_CACHED or not all(
             cell.holds(cell.read(), cell.original) for cell in self._faked
         ):
             return False
         self.install()
-        if is_outdated := bool(self.list_changes()):
+        if is_outdated := compares and bool(self.list_changes()):
             self.uninstall()
         return not is_outdated
 
@@ -618,7 +621,7 @@ class Statics:
                 is_users,
                 functools.partial(cells.read_closure, value),
                 functools.partial(cells.set_closure, value),
-            )
+            ).closure = value
         elif issubclass(cls, threading.local):
             self._follow(self._add_dict(name, is_users, value.__dict__).saved, name, is_users)
             return

@@ -10,6 +10,7 @@ from types import ModuleType
 
 import pytest
 
+from checker.frontend.confinement.guard import Guard
 from checker.frontend.confinement.reach import survey
 from checker.frontend.confinement.statics import Statics
 from checker.lang.tracing import call_traced
@@ -29,7 +30,10 @@ def make_counter():
     def increment():
         nonlocal count
         count += 1
-    return increment
+    def forget():
+        nonlocal count
+        del count
+    return increment, forget
 
 @functools.cache
 def double(number):
@@ -37,7 +41,7 @@ def double(number):
 
 NUMBER, LEFT, RIGHT, EMPTY, TABLE, MEMBERS = 1, [1, 2], [3], [], {"a": 1}, {1}
 QUEUE, ORDERED, BYTES, HIDING = deque([1, 2]), OrderedDict(a=1, b=1), bytearray(b"a"), Hiding()
-holder, increment = Holder(), make_counter()
+holder, (increment, forget) = Holder(), make_counter()
 
 def step():
     global UNSET
@@ -66,6 +70,7 @@ CHANGES = [
     "holder.extra = 1",
     "step.calls = 1",
     "increment()",
+    "forget()",
 ]
 
 
@@ -127,6 +132,18 @@ def test_unchanged_collections_are_not_read_one_by_one(watched):
     statics.list_changes()
     cell.read = pytest.fail
     assert statics.list_changes() == []
+
+
+def test_an_undisturbed_guard_undoes_each_call_and_keeps_what_the_caller_changed_outside():
+    scope = {"__name__": __name__}
+    text = "COUNT = 0\nclass Spec:\n def __call__(self):\n  global COUNT\n  COUNT += 1\n  return COUNT"
+    exec(compile(text, "/project/counting.py", "exec"), scope)
+    guard, step = Guard([scope["Spec"]]), scope["Spec"]()
+    scope["COUNT"] = 10
+    with guard.undisturbed():
+        assert [guard.call(step), guard.call(step), guard.list_changed()] == [11, 11, ["`COUNT`"]]
+    scope["COUNT"] = 20
+    assert (guard.call(step), scope["COUNT"]) == (21, 20)
 
 
 def test_the_same_code_in_another_scope_watches_the_modules_of_that_scope():
