@@ -9,6 +9,9 @@ refuses the code or makes it stuck. So the claim holds for every call in which c
 stuck, Python may go on through code that was never compiled. Hence a function may be stuck only where Python
 certainly raises, and not in a comprehension over an unordered collection: a reader such as `any` or `isdisjoint` may
 stop before the item that raises. The claim assumes that no function changes a global; `Guard` watches that.
+
+A weaker claim covers only the calls that return True. It allows an `all` that the result requires to raise for some
+item: such an `all` has then evaluated every item, as it would in any other order.
 `tests/compiler/test_facts.py` compares the claim with runs in every order.
 """
 
@@ -26,6 +29,7 @@ from checker.compiler.ir.passes.narrowing import is_safe_downcast
 from checker.compiler.ir.passes.rewriting import FactSet
 from checker.compiler.ir.program import Program
 from checker.compiler.ir.typing import options
+from checker.compiler.short_circuits import list_required_parts
 from checker.frontend.declared import Action, Declaration, Property
 from checker.lang.errors import SpecError
 from checker.lang.plain import Absent
@@ -40,28 +44,35 @@ class Facts:
         self._declaration = declaration
         self._answers: dict[Any, bool] = {}
 
-    def shows_pure(self, function: Callable[..., Any]) -> bool:
-        """True if no guard can fail for an action, the domain of a parameter, or a property."""
+    def shows_pure(self, function: Callable[..., Any], *, if_true: bool = False) -> bool:
+        """True if no guard can fail for an action, the domain of a parameter, or a property.
+
+        With `if_true`, that is claimed only for the arguments for which a property returns True in some order.
+        """
         declared = self._declaration
         methods: tuple[Action | Property, ...] = (
             *declared.actions, *declared.properties, *declared.lemmas, *declared.final, *declared.boundary
         )  # fmt: skip
-        if function not in self._answers:
+        if (key := (function, if_true)) not in self._answers:
             users = [method for method in methods if function in _list_functions(method)]
             with suppress(SpecError):
                 # A domain may serve several actions, each with its own types.
-                self._answers[function] = bool(users) and all(self._shows(user, function) for user in users)
-        return self._answers.get(function, False)
+                self._answers[key] = bool(users) and all(self._shows(user, *key) for user in users)
+        return self._answers.get(key, False)
 
     @cached_property
     def _compiler(self) -> ModelCompiler:
         return ModelCompiler(self._declaration)
 
-    def _shows(self, method: Action | Property, function: Callable[..., Any]) -> bool:
+    def _shows(self, method: Action | Property, function: Callable[..., Any], if_true: bool) -> bool:
         bodies: list[Expr | None]
+        required: list[Expr] = []
         if isinstance(method, Property):
             predicate = self._compiler.compile_predicate(method, method.kind)
             names, bodies = predicate.states, [predicate.body]
+            required += [predicate.body] if if_true else []
+            for node in required:
+                required += list_required_parts(node)
         else:
             step = self._compiler.compile_transition(method, initial=False)
             names = (step.state or "", *(choice.name for choice in step.choices))
@@ -70,7 +81,7 @@ class Facts:
             "", (), self._declaration.state, (), (), (), (), (), tuple(self._compiler.unit.functions)
         )
         return all(
-            body is not None and _Inspection(program).is_exact(body, frozenset(names))
+            body is not None and _Inspection(program, required).is_exact(body, frozenset(names))
             for body, written in zip(bodies, _list_functions(method), strict=True)
             if written is function
         )
@@ -82,7 +93,8 @@ def _list_functions(method: Action | Property) -> list[Any]:
 
 
 class _Inspection:
-    def __init__(self, program: Program) -> None:
+    def __init__(self, program: Program, required: list[Expr]) -> None:
+        self._required = {id(node) for node in required}
         self._analysis = Analysis(program)
         self._functions = {function.name: function for function in program.functions}
 
@@ -104,6 +116,8 @@ class _Inspection:
         match node:
             case nodes.Stuck():
                 return node.raises
+            case nodes.Quantifier(kind="all") if id(node) in self._required:
+                return True
             case nodes.As():  # a missing key raises, but a value of another class may be passed on
                 others = [option for option in options(node.value.type) if option not in options(node.type)]
                 return others == [EnumType(Absent)] or is_safe_downcast(node, facts)

@@ -23,7 +23,7 @@ def remove_short_circuits(program: Program) -> Program:
     invariants = {id(predicate.body) for predicate in program.properties_of_kind("always")}
 
     def rewrite(node: Expr, facts: FactSet, must_hold: bool) -> Expr:
-        required = {id(part) for part in _list_required_parts(node)} if must_hold else set()
+        required = {id(part) for part in list_required_parts(node)} if must_hold else set()
         # A quantifier without a location is not the spec's own code.
         if isinstance(node, Quantifier) and node.at is not None and not required:
             node = _visit_every_member(node, analysis, facts)
@@ -35,7 +35,7 @@ def remove_short_circuits(program: Program) -> Program:
     return rewrite_program(program, lambda body, facts: rewrite(body, facts, id(body) in invariants))
 
 
-def _list_required_parts(node: Expr) -> tuple[Expr, ...]:
+def list_required_parts(node: Expr) -> tuple[Expr, ...]:
     """Return the operands that make an expression false whenever they evaluate to false."""
     match node:
         case Quantifier(kind="all", body=body) | Let(body=body):

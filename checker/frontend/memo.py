@@ -39,7 +39,7 @@ class Calls:
 class Memo:
     """The calls of one declaration. `shows_pure` asks the compiler, which this package cannot import."""
 
-    shows_pure: Callable[[Callable[..., Any]], bool] | None = None
+    shows_pure: Callable[..., bool] | None = None
     _calls: list[Calls] = Factory(list)
     _size: int = 0
     _runs: int = 0
@@ -65,9 +65,10 @@ class Memo:
         if is_due and calls.is_pure is None and self.shows_pure is not None:
             calls.is_pure = self._is_trusted and self.shows_pure(calls.function)
 
-    def is_pure(self, function: Callable[..., Any], *, is_needed: bool) -> bool:
+    def is_pure(self, function: Callable[..., Any], *, is_needed: bool, if_true: bool = False) -> bool:
         """Ask the compiler at once, which remembers its answers. One that is distrusted is asked only if that `is_needed`."""
-        return (self._is_trusted or is_needed) and self.shows_pure is not None and self.shows_pure(function)
+        may_ask = self._is_trusted or is_needed
+        return may_ask and self.shows_pure is not None and self.shows_pure(function, if_true=if_true)
 
     def distrust_compiler(self) -> None:
         """Guard every function from now on."""

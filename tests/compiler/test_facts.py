@@ -73,6 +73,18 @@ class Functions(Model[State]):
         return len(s.log) != 1 or any(s.log[index] >= 0 for index in s.members) if 0 in s.members else True
 
     @always
+    def all_stops_before_it_raises(self, s: State) -> bool:
+        return len(s.log) != 1 or all(s.log[index] == 0 for index in s.members)
+
+    @always
+    def negated_all_stops_before_it_raises(self, s: State) -> bool:
+        return len(s.log) != 1 or not all(s.log[index] == 0 for index in s.members)
+
+    @always
+    def earlier_all_stops_before_it_raises(self, s: State) -> bool:
+        return len(s.log) != 1 or all(s.log[index] == 0 for index in s.members) or s.pick is None
+
+    @always
     def lacks_key_in_one_order(self, s: State) -> bool:
         return 0 not in s.members or 0 not in s.table or any(s.table[key] >= 0 for key in s.members)
 
@@ -164,3 +176,9 @@ def test_a_function_is_shown_pure_only_if_no_guard_can_fail(declaration, name, m
         except Exception:
             failures += 1
     assert (is_shown, failures > 0) == ((True, False) if name.startswith("shown") else (False, True))
+
+
+def test_only_an_all_that_the_result_requires_may_raise_if_a_property_holds(declaration):
+    facts = Facts(declaration)
+    shown = {p.name for p in declaration.properties if facts.shows_pure(as_written(p.function), if_true=True)}
+    assert {name for name in shown if not name.startswith("shown")} == {"all_stops_before_it_raises"}

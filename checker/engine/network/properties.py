@@ -2,7 +2,7 @@
 
 import copy
 from collections.abc import Callable, Mapping, Sequence
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import Any, Literal
 
 import attrs
@@ -17,7 +17,7 @@ from checker.engine.tables.system import Scope, State
 from checker.lang.errors import SpecError
 
 ALWAYS_COMPARED, SAMPLE_MASK = 100, 63
-"""A conjunct that holds is compared with the whole property at first, and then on a sample."""
+"""A conjunct that holds is compared with the whole property at first, and then on a sample unless a guard may fail."""
 
 _SCOPES = {
     "always": Scope.STATES | Scope.BEYOND,
@@ -69,7 +69,8 @@ class ClusterProperties:
         self._tracker = tracker = transitions.tracker
         self.read_local, self.read_shared = tracker.read_local, tracker.read_shared
         self._call = transitions.system.declaration.guard.call
-        self._model, self._is_plain = transitions.system.model, transitions.system.declaration.plain
+        self._model, self._declaration = transitions.system.model, transitions.system.declaration
+        self._needs_guards = cache(self._may_fail_a_guard)
         self._give_up = give_up
         self._join = lru_cache(1024)(transitions.join)
         self._track_mapping = lru_cache(1024)(self._list_mapping_reads)
@@ -122,13 +123,8 @@ class ClusterProperties:
             value = holds = False
         # Only the whole property checks its result's type, that plain values are not changed, and that their order
         # is not used.
-        if (
-            holds
-            and type(value) is bool
-            and not self._is_plain
-            and count > ALWAYS_COMPARED
-            and count & SAMPLE_MASK
-        ):
+        is_sampled = count <= ALWAYS_COMPARED or not count & SAMPLE_MASK
+        if holds and type(value) is bool and not is_sampled and not self._needs_guards(index):
             return True
         is_met = self.is_met(index, before, after)
         if not holds and not is_met:
@@ -136,6 +132,13 @@ class ClusterProperties:
         if holds and is_met:
             reads += [read for side, _ in sides for read in self._tracker.list_all_reads(side)]
         return not is_met
+
+    def _may_fail_a_guard(self, index: int) -> bool:
+        """False for frozen values, and if the compiler shows that no guard can fail in a state where all conjuncts hold."""
+        goal, adapter = self.goals[index], self._declaration.adapter
+        if adapter is None or not adapter.plain:
+            return False
+        return not adapter.memo.is_pure(goal.function, is_needed=False, if_true=goal.kind != "sometimes")
 
     def _list_mapping_reads(self, index: int, state: State, side: int) -> Sequence[int]:
         function, reads = self.goals[index].function, list[int]()

@@ -8,7 +8,7 @@ action's result, and reruns actions (always at first, then on a sample) to detec
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, cached_property
 from random import Random
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from attrs import evolve
 
@@ -276,7 +276,7 @@ class ReferenceSystem:
         return faults.unhashable(self.declaration, culprit, state, before, arguments)
 
 
-def _make_purity_test(declaration: Declaration) -> Callable[[Callable[..., Any]], bool]:
+def _make_purity_test(declaration: Declaration) -> Callable[..., bool]:
     """Return `Facts.shows_pure`, without loading the compiler until it is asked. Small models never need it."""
 
     @cache
@@ -285,4 +285,4 @@ def _make_purity_test(declaration: Declaration) -> Callable[[Callable[..., Any]]
 
         return Facts(declaration)
 
-    return lambda function: load().shows_pure(function)
+    return lambda function, **options: load().shows_pure(function, **options)

@@ -3,6 +3,8 @@
 import pytest
 from quorate import SpecError, WarningCode
 
+from checker.engine.network.properties import ClusterProperties
+
 TEMPLATE = """
 import json, re
 from dataclasses import dataclass, field, replace
@@ -129,6 +131,22 @@ def test_commands(run, command):
 def test_property_that_changes_the_state_is_an_error(run):
     with pytest.raises(SpecError):
         run(write_spec(*CASES["list"][:3], "len(v) == 2 and v.pop() > 5"))
+
+
+@pytest.mark.parametrize(
+    "bad", ["len(v) == 2 and next(iter(v)) == 2", "len(v) == 2 and not any(1 // (2 - n) for n in v)"]
+)
+def test_property_that_holds_in_only_one_order_is_an_error(run, bad):
+    with pytest.raises(SpecError):
+        run(write_spec(*CASES["in-place"][:3], bad))
+
+
+@pytest.mark.parametrize(("bad", "is_pure"), [("len(v) > 2", True), ("len(json.dumps(len(v))) > 2", False)])
+def test_only_a_property_that_is_shown_pure_skips_the_guarded_call(run, monkeypatch, bad, is_pure):
+    calls = []
+    monkeypatch.setattr(ClusterProperties, "is_met", lambda *arguments: calls.append(arguments))
+    assert run(write_spec(*CASES["in-place"][:3], bad)).exit_code == 0
+    assert bool(calls) != is_pure
 
 
 BARE_MESSAGES = """
