@@ -175,7 +175,8 @@ class _Search:
             self._meter.poll()
             for p in range(1, tables.group.count):
                 tables.permute_initial(index, p)
-        if not self._engine.search_unbounded(self._settings.reductions, limit):
+        is_short = self._settings.effort is not None
+        if not self._engine.search_unbounded(self._settings.reductions, limit, quick=is_short):
             raise OutOfBudget(out_of_states(limit or self._engine.counters.states))
         for index in [index for index in self._attempts if index not in self._retired]:
             self._walk(index)

@@ -12,10 +12,10 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, Protocol
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.engine.native import cache as build_cache
-from checker.engine.native.compiler import require_compiler
+from checker.engine.native.compiler import Compiler, require_compiler
 from checker.engine.native.loading import load
 from checker.engine.tables.system import (
     MAX_BOUNDED_NODES,
@@ -117,23 +117,29 @@ ENGINE = build_cache.Unit(
 )
 
 
-def is_engine_built() -> bool:
+def _choose_compiler(quick: bool) -> Compiler:
+    """A short search, which spends its time in callbacks, may use a `quick` build. That takes a quarter of the time."""
+    compiler = require_compiler()
+    return evolve(compiler, quick=quick and build_cache.find(ENGINE, compiler) is None)
+
+
+def is_engine_built(*, quick: bool = False) -> bool:
     """True if the compiled engine is in the cache."""
     with suppress(CallError):
-        return build_cache.find(ENGINE, require_compiler()) is not None
+        return build_cache.find(ENGINE, _choose_compiler(quick)) is not None
     return False
 
 
-def build_engine_ahead() -> None:
+def build_engine_ahead(*, quick: bool = False) -> None:
     """Start to compile the engine on another core. `load_library` reports any problem with the compiler."""
     with suppress(CallError):
-        build_cache.build_ahead(ENGINE, require_compiler())
+        build_cache.build_ahead(ENGINE, _choose_compiler(quick))
 
 
 @cache
-def load_library() -> ctypes.CDLL:
+def load_library(*, quick: bool = False) -> ctypes.CDLL:
     """Return the compiled engine. Raises CallError if there is no C compiler."""
-    return load(build_cache.build(ENGINE, require_compiler()))
+    return load(build_cache.build(ENGINE, _choose_compiler(quick)))
 
 
 class Engine:
@@ -173,12 +179,12 @@ class Engine:
         self._host.properties[index] = 0
 
     def search_unbounded(
-        self, reductions: Reductions = Reductions.ALL, max_states: int | None = None
+        self, reductions: Reductions = Reductions.ALL, max_states: int | None = None, *, quick: bool = False
     ) -> bool:
         """Search on an unbounded network. Return False if a pass needs more than `max_states` states."""
         assert self._nodes <= MAX_NODES
         limit = c_uint64(int(min(max_states or _NONE, _NONE)))
-        return self._run(load_library().quorate_search_unbounded, c_uint32(reductions), limit)
+        return self._run(load_library(quick=quick).quorate_search_unbounded, c_uint32(reductions), limit)
 
     def search_bounded(
         self,

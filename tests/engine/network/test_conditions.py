@@ -8,6 +8,8 @@ from quorate import Cluster, NoteCode, SpecError, WarningCode
 from checker.checking import unbounded
 from checker.engine.declare import declare
 from checker.engine.network.conditions import Unsupported, require_conditions
+from checker.engine.search.options import CheckOptions
+from checker.engine.tables import engine
 from tests.engine.network.oracle import load
 from tests.engine.network.pings import (
     BELOW_THREE,
@@ -460,3 +462,14 @@ def test_engine_compiles_while_the_spec_is_declared(run, monkeypatch):
     monkeypatch.setattr(unbounded, "declare", lambda model: events.append("declare") or declare(model))
     run(write_spec(HOLDS))
     assert events[:2] == ["build", "declare"]
+
+
+@pytest.mark.parametrize("effort", [None, 10_000])
+def test_only_a_search_with_a_budget_of_effort_takes_the_quick_build(tmp_path, monkeypatch, effort):
+    asked, load_library = [], engine.load_library
+    monkeypatch.setattr(
+        engine, "load_library", lambda quick: asked.append(quick) or load_library(quick=quick)
+    )
+    options = CheckOptions(unbounded_network=True, deadlock=False)
+    assert unbounded.check_unbounded(load(tmp_path, write_spec(HOLDS)).Spec(), options, effort).result.holds
+    assert set(asked) == {effort is not None}
