@@ -58,17 +58,17 @@ def build_tables_ahead(background: Background) -> None:
     if isinstance(check.model, Cluster) and check.options.engine != "python" and sys.platform != "emscripten":
         from checker.engine.tables.engine import build_engine_ahead, is_engine_built
 
-        if not is_engine_built():
+        if not is_engine_built(quick=True):
             background.start(_build_tables)
             if not background.has_child(_build_tables):
-                build_engine_ahead()
+                build_engine_ahead(quick=True)
 
 
 def _build_tables(check: Check) -> None:
     from checker.engine.tables.engine import load_library
 
     with suppress(CallError):  # the search reports a problem with the compiler
-        load_library()
+        load_library(quick=True)
 
 
 def simulate_briefly(check: Check, free: Free, steps: int | None = None) -> Result | None:
