@@ -188,5 +188,5 @@ def find_schedulers() -> Any:
         with suppress(CallError):
             if sys.platform != "emscripten":
                 load_schedulers(build_schedulers())
-        _loaded.append(None)
+        _loaded[:] = _loaded or [None]
     return _loaded[0]
