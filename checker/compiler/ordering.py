@@ -35,6 +35,7 @@ from checker.compiler.ir.typing import is_named_tuple, is_ordered, is_string
 from checker.compiler.iteration import collect, domain_of
 from checker.compiler.scope import Scope
 from checker.compiler.strings import tabulate
+from checker.lang.errors import Location, SpecError
 from checker.lang.plain import python_class
 from checker.lang.types import NOTHING, BoolType, EnumType, FiniteType, RecordType, SeqType, TupleType
 
@@ -112,11 +113,26 @@ def _decorate(
         domain.qualifiers, element, type=SeqType(element.type, None, MUTABLE), at=ctx.at(node)
     )
     if not is_complete:  # on a tie, Python would compare the parts that have no order
-        stuck = ctx.stuck("a tie has no order", node)
-        return ctx.share(
-            pairs, "pairs", lambda pairs: build.conditional(_no_ties(ctx, pairs), pairs, stuck)
-        ), False
+
+        def check_ties(pairs: Expr) -> Expr:
+            if _has_exact_equality(key.type, ctx.at(node)):
+                return build.conditional(_no_ties(ctx, pairs), pairs, ctx.stuck("a tie has no order", node))
+            text = "pairs if sum(1 for a, _ in pairs for b, _ in pairs if a == b) == len(pairs) else stuck"
+            return ctx.template(text, node, pairs=pairs)
+
+        return ctx.share(pairs, "pairs", check_ties), False
     return pairs, key is not domain.item and is_unordered(items.type)
+
+
+def _has_exact_equality(type_: FiniteType, at: Location) -> bool:
+    """False if Python may tell equal values of the IR apart, as it does a list from a tuple, or two views."""
+    from checker.compiler.comparisons import check_comparable  # which imports this module
+
+    try:
+        check_comparable(type_, type_, at)
+    except SpecError:
+        return False
+    return True
 
 
 def _no_ties(ctx: Context, pairs: Expr, key: Expr | None = None) -> Expr:

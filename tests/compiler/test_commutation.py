@@ -108,6 +108,7 @@ DEPEND = [
     "self.send(peer, Ping(0))\nbreak",
     "self.send(peer, Ping(0))\nif self.next[peer]:\n return",
     "for other in self.peers:\n self.next[other] = self.next[peer]",
+    "old = new = self.last\nfor _ in range(2):\n old = new\n new = self.next[peer]\nself.last = old",
 ]
 
 

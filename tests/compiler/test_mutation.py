@@ -147,6 +147,7 @@ NOT_EXACT = {
     "for k in s.st:\n    s.xs.append(k)": "raises",
     "for k in s.d:\n    s.n = k": "raises",
     "s.n = max(s.st, key=lambda x: 0)": "raises",
+    "s.n = min([s.m, s.m], key=lambda n: (n, s.d.values()))": "raises",
     "while s.n < 40:\n    s.n += 1": "stuck",
     "e = copy.deepcopy(s.d)\ne[999] = 1\ns.m = len(e)": "stuck",
     "e = copy.deepcopy(s.d)\ne['k'] = 1\ns.d = e": "raises",

@@ -266,7 +266,7 @@ class Effects:
         return Other(node)
 
     def _visit_loop(self, node: Fold, scope: _Scope) -> Cases:
-        """Visit an inner loop. Its body's writes may happen any number of times, which changes nothing here."""
+        """Visit an inner loop. Its body's writes may happen any number of times."""
         self._read(self._visit(node.domain, scope))
         unknown: Cases = (Other(node),)
         starts = [self._visit(value, scope) for value in node.initial]
@@ -274,21 +274,26 @@ class Effects:
             if len(cases) != 1 or not isinstance(cases[0], Part):
                 self._read(cases)
                 starts[index] = unknown
-        inner = {**scope, node.name: _Variable(unknown)}
-        inner |= zip(node.accumulators, map(_Variable, starts), strict=True)
-        if node.until is not None:
-            self._read(self._visit(node.until, inner))
-        results = self._visit(node.body, inner)
-        self._read(tuple(case for case in results if isinstance(case, Part)))
-        ends: list[Cases] = []
-        for index, (start,) in enumerate(starts):
-            cases = _merge(c for r in results for c in (r.items[index] if isinstance(r, Items) else unknown))
-            if isinstance(start, Part):
-                ends.append((_after(start, self.store(start.path, cases)),))
-            else:
-                self._read(cases)
-                ends.append(unknown)
-        return (Items(tuple(ends)),)
+        while True:  # one accumulator may pass its writes to another, which shows only in the next iteration
+            inner = {**scope, node.name: _Variable(unknown)}
+            inner |= zip(node.accumulators, map(_Variable, starts), strict=True)
+            if node.until is not None:
+                self._read(self._visit(node.until, inner))
+            results = self._visit(node.body, inner)
+            self._read(tuple(case for case in results if isinstance(case, Part)))
+            ends: list[Cases] = []
+            for index, (start,) in enumerate(starts):
+                cases = _merge(
+                    c for r in results for c in (r.items[index] if isinstance(r, Items) else unknown)
+                )
+                if isinstance(start, Part):
+                    ends.append((_after(start, self.store(start.path, cases)),))
+                else:
+                    self._read(cases)
+                    ends.append(unknown)
+            if ends == starts:
+                return (Items(tuple(ends)),)
+            starts = ends
 
 
 _CHANGES: dict[type[Expr], Change] = {
