@@ -449,7 +449,8 @@ def _changed_argument_error(source: Source, at: Location) -> SpecError:
 def _always_live(source: Source, scope: Scope) -> frozenset[str]:
     """Return the variables that a function may read without mentioning them at that point."""
     keywords = [bound.variables.values() for bound in scope.names.values() if isinstance(bound, Keywords)]
-    return captured_names(source.node).union(*keywords, {ORIGINAL})
+    receiver = [each.arg for each in source.node.args.args[:1] if "super" in used_names([source.node])]
+    return captured_names(source.node).union(*keywords, receiver, {ORIGINAL})
 
 
 def _compile_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
