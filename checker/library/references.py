@@ -7,6 +7,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.lang.errors import CallError
+from checker.lang.node_handlers import parts_of
 from checker.library.discovery import file_and_name, is_concrete, is_path, on_command_line
 from checker.library.manifest import read_table
 
@@ -61,7 +62,7 @@ def find_proof_file(spec: str) -> Path | None:
 def require_proof_of_copy(spec: str, cls: type[Any]) -> None:
     """Raise CallError if `x_proof.py` was copied from the library with `x.py`, and still extends the original.
 
-    Its proof would succeed whatever the user has changed in the copy.
+    Its proof would succeed whatever the user has changed in the copy. A proof that runs a node class of `x.py` is fine.
     """
     file = Path(file_and_name(spec)[0])
     copy = file.with_name(f"{file.stem.removesuffix(PROOF_SUFFIX)}.py") if is_path(spec) else file
@@ -69,7 +70,8 @@ def require_proof_of_copy(spec: str, cls: type[Any]) -> None:
         return
     files = {base: _find_file(base) for base in cls.__mro__ if is_concrete(base)}
     originals = [base for base in files if base.__module__.startswith("quorate.specs.reference.")]
-    if originals and copy.resolve() not in files.values():
+    nodes = (_find_file(base) for part in parts_of(cls) for base in part.code.__mro__)
+    if originals and copy.resolve() not in {*files.values(), *nodes}:
         module = originals[0].__module__.removeprefix("quorate.")
         raise CallError(
             "call/contradiction",

@@ -47,3 +47,19 @@ def test_show_names_the_proof_and_the_variants(quorate):
     assert "reference-raft-proof" in proof
     assert "reference-raft-forgets-vote" in variants
     assert "reference-raft-proof" not in variants
+
+
+def test_a_proof_may_extend_the_librarys_for_a_subclass_beside_it(tmp_path):
+    (tmp_path / "patient.py").write_text(
+        "from quorate import System, frozen\n"
+        "from specs.reference.raft import ReferenceRaft, Server\n"
+        "class Patient(Server): ...\n"
+        "@frozen\nclass PatientRaft(ReferenceRaft, System[Patient]): ...\n"
+    )
+    (proof := tmp_path / "patient_proof.py").write_text(
+        "from patient import Patient\n"
+        "from quorate import System, frozen\n"
+        "from specs.reference.raft_proof import History, ReferenceRaftProof\n"
+        "@frozen\nclass PatientProof(ReferenceRaftProof, System[Patient, History]): ...\n"
+    )
+    assert _select_spec(str(proof), uses_proof=True).__name__ == "PatientProof"
