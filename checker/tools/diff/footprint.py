@@ -76,6 +76,8 @@ class Footprint(Walker):
         """True if the method calls `every` on a type other than a sort, which may depend on any constant."""
         self.incomplete = False
         """True if the method passes `self` to other code, or reads attributes by computed names."""
+        self.calls_type = False
+        """True if the method may tell a class from its subclasses."""
         self.hidden_inputs = False
         """True if the method imports modules or looks up globals at run time, and so may see the other version's."""
         self.cls, self.constants = type(declaration.model), constants_of(declaration.model)
@@ -161,6 +163,7 @@ class Footprint(Walker):
     def _scan(self, function: FunctionType, me: str | None = None) -> None:
         """Record the attribute names in a function, and visit what it refers to."""
         code, node = function.__code__, definition(function)
+        self.calls_type |= "type" in names_in(code)
         self.hidden_inputs |= has_hidden_inputs(function)
         self.incomplete |= self.hidden_inputs or not _REFLECTION.isdisjoint(names_in(code))
         self.attributes.update(
