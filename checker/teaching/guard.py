@@ -27,10 +27,11 @@ class Forbidden(PermissionError):
     """The submission has tried something that the rules forbid. The message is a predicate about the submission."""
 
 
-def install_guard(is_readable: Callable[[str], bool]) -> None:
+def install_guard(is_readable: Callable[[str], bool], c_function: int | None = None) -> None:
     """Restrict this process for the rest of its life.
 
     It may write only below the current folder. Elsewhere it may read the files whose real path `is_readable`.
+    It may call only the C function at the address `c_function`.
     """
     scratch = os.path.realpath(os.curdir)
 
@@ -52,7 +53,7 @@ def install_guard(is_readable: Callable[[str], bool]) -> None:
         elif event in _FILE_EVENTS:
             for name in arguments[: 2 if event == "os.rename" else 1]:
                 check_path(name, writes=True)
-        else:
+        elif event != "ctypes.call_function" or arguments[0] != c_function:
             for what, prefixes in _REFUSED_EVENTS.items():
                 if event.startswith(prefixes):
                     raise Forbidden(f"may not {what}")

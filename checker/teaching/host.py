@@ -231,7 +231,7 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
         return list(modules.loaded.values())
 
     os.dup2(1, 2)
-    _confine()
+    _confine(c_function=_load_scheduler() if simulate else None)
     if simulate is not None:
         _serve(requests, replies, None, partial(simulate, load), 0)
         return
@@ -251,14 +251,22 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
         stop("it exceeds the limit on memory")
 
 
+def _load_scheduler() -> int | None:
+    """Load the grader's copy of the schedulers, and return the address of the function that takes a run."""
+    from ctypes import c_void_p, cast
+
+    from checker.engine.simulation.library import find_schedulers, load_schedulers
+
+    load_schedulers(Path("schedulers.so").absolute())
+    return cast(find_schedulers().play_in_python, c_void_p).value
+
+
 def _prepare_simulation(
     lab_name: str, call_cpu_s: float
 ) -> Callable[[Callable[[], list[ModuleType]], Mapping[str, Any]], Any]:
     """Load a lab, given as MODULE:CLASS or FILE:CLASS. Return the function that serves a request for runs."""
-    from checker.engine.simulation.library import load_schedulers
     from checker.teaching.labs.in_place import Simulator
 
-    load_schedulers(Path("schedulers.so").absolute())
     place, _, name = lab_name.rpartition(":")
     cls = getattr(load_file(Path(place)) if place.endswith(".py") else import_module(place), name)
     renew_limit = partial(signal.setitimer, signal.ITIMER_PROF, call_cpu_s)
@@ -275,11 +283,11 @@ def _prepare_simulation(
     return simulate
 
 
-def _confine(*owners: Owner) -> None:
+def _confine(*owners: Owner, c_function: int | None = None) -> None:
     """From now on, allow reading only the standard library and the code of these owners."""
     linecache.clearcache()
     random.seed(0)  # even a random answer gets the same grade every time
-    install_guard(lambda path: owner_of(path) in (Owner.PYTHON, *owners))
+    install_guard(lambda path: owner_of(path) in (Owner.PYTHON, *owners), c_function)
 
 
 def _serve(

@@ -1,6 +1,7 @@
 """Compiled steps behave as CPython's, and what they cannot represent is still explored."""
 
 import ast
+import logging
 from dataclasses import dataclass
 from random import Random
 
@@ -309,3 +310,22 @@ def test_without_a_c_compiler_the_runs_are_plain_and_a_note_says_so(monkeypatch)
     simulation = prepare(find("reference-cas-counter-writes-blindly")())
     assert simulation.run(5000).refuted
     assert NoteCode.NATIVE_UNAVAILABLE in [each.code for each in simulation.list_diagnostics()]
+
+
+log = logging.getLogger("streaks")
+
+
+class Logging(Streak):
+    def add(self, request: Add) -> None:
+        log.info("added")
+        self.streak = self.streak + 1 if request.is_large else -1
+        self.beats = 2 if self.streak == 5 else 0
+
+
+@frozen
+class LoggingStreaks(Streaks, System[Logging]): ...
+
+
+def test_the_sandbox_lets_the_schedulers_run():
+    assert declare_written(LoggingStreaks()).guard.needs_sandbox
+    assert prepare(LoggingStreaks()).run(2000).refuted == ("holds",)
