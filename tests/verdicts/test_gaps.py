@@ -69,7 +69,7 @@ UNRUN = {
         [("code-not-run", 29)],
     ),
     "an arm of an expression": (
-        [(f"{GUARD}\n{BODY}", "self.pending = 0 if self.pending > 100 else self.pending\n")],
+        [(f"{GUARD}\n{BODY}", "self.pending = 0 if self.pending > 1000 else self.pending\n")],
         [("code-not-run", 27)],
     ),
     "a helper": (
@@ -83,11 +83,11 @@ UNRUN = {
     ),
     "a field with the name of a constant": ([("pending", "requests")], [("code-not-run", 28)]),
     "a call whose result is assigned": (
-        [(BODY, f"            _ = self.compact()\n{COMPACT}")],
+        [(BODY, f"            _ = self.compact()\n{COMPACT}"), ("> COMPACT_AFTER", "> 1000")],
         [("code-not-run", 28)],
     ),
     "a call in a test": (
-        [(f"{GUARD}\n{BODY}", f"if self.pending > 100 and self.compact():\n            return\n{COMPACT}")],
+        [(f"{GUARD}\n{BODY}", f"if self.pending > 1000 and self.compact():\n            return\n{COMPACT}")],
         [("code-not-run", 27)],
     ),
     "an accepted fault before a threshold": (
