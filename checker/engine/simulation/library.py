@@ -11,7 +11,6 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.engine.native.loading import load
 from checker.lang.errors import CallError
 
 MAX_NODES, MAX_IN_PLACE_NODES, MAX_TIMERS = 63, 16, 62
@@ -141,6 +140,8 @@ def bind(path: Path, functions: dict[str, Sequence[Any]]) -> Any:
 
     They are looked up at once, because a sandbox forbids that. Raises CallError.
     """
+    from checker.engine.native.loading import load  # the static site lacks that package
+
     library = load(path, ctypes.PyDLL)
     for function, (result, *parameters) in functions.items():
         getattr(library, function).restype, getattr(library, function).argtypes = result, parameters
