@@ -3,25 +3,17 @@
 import ast
 import operator
 from functools import partial
-from itertools import product
 from typing import Any
 
 from checker.compiler import build, containers, dicts, strings
+from checker.compiler.comparable import check_comparable, is_special
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
-from checker.compiler.errors import order_error, subset_error, type_mismatch
+from checker.compiler.errors import subset_error, type_mismatch
 from checker.compiler.flavours import (
     DICT,
     ITEMS,
-    MIXED,
-    MUTABLE,
-    PLAIN,
-    RANGE,
-    UNORDERED,
-    cached_by_identity,
-    disorder,
     flavour,
-    flavour_error,
 )
 from checker.compiler.ir.nodes import (
     BOOL,
@@ -39,16 +31,14 @@ from checker.compiler.ir.nodes import (
     Subset,
 )
 from checker.compiler.ir.scopes import item_type_of
-from checker.compiler.ir.typing import is_named_tuple, is_ordered, is_string, is_subtype, options, same_class
+from checker.compiler.ir.typing import is_ordered, is_string, is_subtype, options, same_class
 from checker.compiler.iteration import compile_domain, is_lazy
 from checker.compiler.ordering import sort_key
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
 from checker.compiler.targets import as_sequence, as_tuple
-from checker.compiler.type_table import require_structural_equality
 from checker.lang.errors import Location
-from checker.lang.plain import is_text, python_class
-from checker.lang.type_parts import direct_parts
+from checker.lang.plain import is_text
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -58,7 +48,6 @@ from checker.lang.types import (
     IntType,
     MapType,
     NoneType,
-    RecordType,
     SeqType,
     SetType,
     SortType,
@@ -166,48 +155,6 @@ def _items_as_set(ctx: Context, value: Expr) -> Expr:
         return value
     item = Local(ctx.names.fresh("item"), type=value.type.item, at=value.at)
     return Comprehension((For(item.name, value),), item, type=SetType(item.type), at=value.at)
-
-
-def check_comparable(left: FiniteType, right: FiniteType, at: Location) -> None:
-    """Reject a comparison for which Python's `==` may differ from the equality of frozen values."""
-    if not (_is_special(left) or _is_special(right)):
-        return
-    for a, b in product(options(left), options(right)):
-        for operand_type in (a, b):
-            if flavour(operand_type) in (ITEMS, MIXED) and isinstance(operand_type, SeqType):
-                raise flavour_error(operand_type, at)
-        are_sequences = all(isinstance(each, SeqType | TupleType) or is_named_tuple(each) for each in (a, b))
-        is_dict_comparison = DICT in (flavour(a), flavour(b)) and all(map(direct_parts, (a, b)))
-        if are_sequences or is_dict_comparison:
-            _check_same_flavour(a, b, at)
-        lengths = {len(direct_parts(each)) for each in (a, b) if not isinstance(each, SeqType)}
-        is_confusable = (is_string(a) and is_string(b)) or (are_sequences and len(lengths) < 2)
-        if is_confusable and not same_class(a, b):
-            raise subset_error("subset/type", f"a `{a}` may be compared with a `{b}` here", "Python may take values of these two classes for equal.",
-                               "Convert one to the other, or use frozen dataclasses for NamedTuples.", at)  # fmt: skip
-        if same_class(a, b):
-            require_structural_equality(a, at)
-            pairs = product if SeqType in (type(a), type(b)) else zip
-            for x, y in pairs(direct_parts(a), direct_parts(b)):
-                check_comparable(x, y, at)
-
-
-@cached_by_identity
-def _is_special(type_: FiniteType) -> bool:
-    is_plain_record = isinstance(type_, RecordType) and python_class(type_.cls) is not type_.cls
-    is_marked = flavour(type_) != PLAIN or disorder(type_) == UNORDERED
-    return is_marked or is_plain_record or is_string(type_) or any(map(_is_special, direct_parts(type_)))
-
-
-def _check_same_flavour(left: FiniteType, right: FiniteType, at: Location) -> None:
-    """Reject `==` between different Python collection classes (list and tuple, say), or on views and iterators."""
-    for operand in (left, right):
-        if disorder(operand) == UNORDERED:
-            raise order_error(at)
-        is_same = flavour(left) == flavour(right) and type(left) is type(right)
-        is_exact = flavour(operand) in (MUTABLE, RANGE) or isinstance(operand, MapType)
-        if flavour(operand) != PLAIN and not (is_same and is_exact):
-            raise flavour_error(operand, at)
 
 
 def _check_bool_vs_int(ctx: Context, left: Expr, right: Expr, node: Any) -> None:
@@ -337,7 +284,7 @@ def build_membership(ctx: Context, value: Expr, collection: Expr, scope: Scope, 
     if type_ == NOTHING:
         return ctx.share_all([value, collection], lambda _: build.FALSE)
     is_direct = is_subtype(value.type, type_) and flavour(value.type) != DICT
-    if not is_direct and (_is_special(value.type) or _is_special(type_)):
+    if not is_direct and (is_special(value.type) or is_special(type_)):
         return ctx.share(value, "value", lambda shared: _build_search(ctx, shared, collection, type_, node))
     check_comparable(value.type, type_, at)
     if build.mixes_bool_and_int(value.type, type_):

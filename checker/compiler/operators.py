@@ -8,7 +8,8 @@ from typing import Any
 from attrs import evolve
 
 from checker.compiler import build, dicts, strings
-from checker.compiler.comparisons import build_membership, check_comparable, unify_operands
+from checker.compiler.comparable import check_comparable
+from checker.compiler.comparisons import build_membership, unify_operands
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error

@@ -13,6 +13,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.compiler import build
+from checker.compiler.comparable import check_comparable
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
 from checker.compiler.flavours import MUTABLE, is_unordered, with_flavour
@@ -126,8 +127,6 @@ def _decorate(
 
 def _has_exact_equality(type_: FiniteType, at: Location) -> bool:
     """False if Python may tell equal values of the IR apart, as it does a list from a tuple, or two views."""
-    from checker.compiler.comparisons import check_comparable  # which imports this module
-
     try:
         check_comparable(type_, type_, at)
     except SpecError:
