@@ -15,7 +15,7 @@ from random import Random
 from typing import Any, NamedTuple
 
 from checker.engine.simulation.clock import wait_for
-from checker.engine.simulation.library import DISK_LOSSES, MAX_IN_FLIGHT, find_schedulers
+from checker.engine.simulation.library import DISK_LOSSES, MAX_IN_FLIGHT
 from checker.engine.simulation.scheduler import Message
 from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
@@ -112,7 +112,6 @@ class SimulatedModel:
         self.starts: list[Taken] = []
         self._calls, self._costs = 0, Counter[str]()
         self._install_hooks()
-        find_schedulers()  # before any run enters the sandbox
 
     def focus(self, name: str, properties: Sequence[Property]) -> SimulatedModel:
         """Return a copy that looks for one finding: a violation of one of the properties, or an exception."""

@@ -134,7 +134,8 @@ class Runs:
         in_place: bool,
     ) -> None:
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
-        self._watch = Watch(instance) if in_place and find_schedulers() else None
+        schedulers = find_schedulers()  # before any run enters the sandbox
+        self._watch = Watch(instance) if in_place and schedulers else None
         self._network = Network(self._watch) if self._watch else None
         self._compiled: CompiledSteps | None = None
         self._guesses = deepcopy(adapter.table) if (adapter := instance.declaration.adapter) else Guesses()

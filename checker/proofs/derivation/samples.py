@@ -18,6 +18,7 @@ from checker.engine.simulation.cluster import (
     Taken,
     list_sends,
 )
+from checker.engine.simulation.library import find_schedulers
 from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, Message, draw_partitions, wander
 from checker.frontend.declared import Declaration
 from checker.lang.node_handlers import parts_of
@@ -104,6 +105,7 @@ class AbstractNodes(ClusterNodes):
 
 def play(instance: SimulatedModel, world: Any, watch: Watch, random: Random, steps: int = MAX_STEPS) -> None:
     """Take one run from a state."""
+    find_schedulers()  # before the run enters the sandbox
     nodes, call = AbstractNodes(instance, world, watch, steps), instance.declaration.guard.call
     with suppress(Flooded):
         if random.random() < 0.5:
