@@ -33,7 +33,7 @@ class Setting:
     numbers: Larger = ()
     """Another range for the numbers in requests. Nodes may ignore all of those, so goals are not checked then."""
     is_long: bool = False
-    """Its runs make so many requests that they check neither goals nor consistency models."""
+    """True for the long runs. They have too many requests to check goals or consistency models."""
 
 
 def list_settings(
