@@ -59,6 +59,7 @@ class _Job:
     pid: int = 0
     connection: Connection | None = None
     outcomes: list[Any] = Factory(list)
+    error: QuorateError | None = None
     is_running: bool = False
     has_finding: mmap | None = None
     """One byte that is shared with the child, so that reading it needs no system call."""
@@ -119,6 +120,10 @@ class Background:
                 Context().run(self._serve, job, is_finding, theirs, parent)
             job.pid, job.is_running = pid, True
 
+    def has_job(self, stage: Callable[..., object], *arguments: Any) -> bool:
+        """True if this call has been started, and not taken yet."""
+        return self._find(stage, arguments) is not None
+
     def has_child(self, stage: Callable[..., object], *arguments: Any) -> bool:
         """True if another process has started on this call."""
         job = self._find(stage, arguments)
@@ -140,21 +145,30 @@ class Background:
         if (job := self._find(stage, arguments)) is None:
             return stage(self.check, *arguments)
         try:
-            self._wait(job)
-            if job.outcomes:
-                outcome: T = job.outcomes[0]
-                return outcome
-            with job.guesses.restored():
-                return stage(self.check, *arguments)
+            outcome = self.peek(stage, *arguments)
+            if job.error is not None:
+                raise job.error
+            return cast(T, outcome)
         finally:
             self._end(job)
 
-    def cancel(
-        self, stage: Callable[..., object], *, only: Arguments | None = None, but: Arguments | None = None
-    ) -> None:
-        """Forget the calls of a stage, and kill their processes. `only` and `but` select calls by their arguments."""
+    def peek[T](self, stage: Callable[..., T], *arguments: Any) -> T | None:
+        """Return the outcome of a stage that has been started, and keep it for `take`. Return None if it raises."""
+        job = self._find(stage, arguments)
+        assert job is not None
+        self._wait(job)
+        if not job.outcomes and job.error is None:
+            try:
+                with job.guesses.restored():
+                    job.outcomes = [stage(self.check, *arguments)]
+            except QuorateError as error:
+                job.error = error
+        return cast(T, job.outcomes[0]) if job.outcomes else None
+
+    def cancel(self, stage: Callable[..., object], *, only: Arguments | None = None) -> None:
+        """Forget the calls of a stage, or `only` that with some arguments, and kill their processes."""
         for job in list(self._jobs):
-            if job.stage == stage and job.arguments != but and (only is None or job.arguments == only):
+            if job.stage == stage and (only is None or job.arguments == only):
                 self._end(job)
 
     def _find(self, stage: Callable[..., object], arguments: Arguments) -> _Job | None:

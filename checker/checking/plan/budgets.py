@@ -65,11 +65,8 @@ DECIDING_EFFORT = 1_200_000
 
 MIN_EFFORT, EFFORT_PER_STATE, RAISED_EFFORT = 10_000, 40, 60_000
 """That for raised bounds is in proportion to the first search. The last is its limit if any instance has three nodes,
-or the spec declares some.
+or the spec declares some. A model whose own instance takes the first number counts as large.
 """
-
-SMALL_STATES = 2_000
-"""A first search of this many states earns the full effort, so the stage can start before their number is known."""
 
 # -- exhaustive searches of larger instances --
 

@@ -3,13 +3,13 @@
 import sys
 from collections.abc import Callable, Collection, Hashable, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from attrs import Factory, define, evolve, frozen
 
 from checker.checking.one_check import select_checkable
 from checker.checking.plan import budgets
-from checker.checking.plan.background import Background
+from checker.checking.plan.background import Arguments, Background
 from checker.checking.plan.larger_instances import (
     IN_FLIGHT,
     covers,
@@ -32,6 +32,9 @@ from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.larger import Larger, WithLarger
 from checker.result.result import PropertyResult, Result
+
+if TYPE_CHECKING:
+    from checker.checking.plan.network_recheck import NetworkOutcome
 
 Free = bool | Collection[str]
 
@@ -118,22 +121,35 @@ class ClusterStages:
     searched: set[Hashable] = Factory(set)
     """The statements of node classes that have run on an unbounded network."""
 
-    def start_early(self) -> None:
-        """Start both stages, as they will be if the first search is large and reaches every `sometimes`."""
-        properties = [prop for prop in self.recheck.first.properties if prop.kind != "sometimes"]
-        if simulation := self._plan_simulation(budgets.FIRST_STATES):
-            self.background.start(_simulate, *simulation, is_finding=lambda each: each.violation is not None)
-        if networks := self._plan_networks(properties, budgets.FIRST_STATES):
-            self.background.start(*networks)
+    _simulation: Arguments = ()
+    _networks: tuple[Any, ...] = ()
+
+    def start(self, states: int) -> None:
+        """Start both stages, with budgets in proportion to the `states` of the first search."""
+        self._simulation, self._networks = self._plan_simulation(states), self._plan_networks(states)
+        if self._simulation:
+            self.background.start(_simulate, *self._simulation, is_finding=lambda x: x.violation is not None)
+        if self._networks:
+            self.background.start(*self._networks)
+
+    def peek_networks(self) -> NetworkOutcome | None:
+        """Wait for the searches on an unbounded network. Return None if there are none, or the spec raises in them."""
+        outcome: NetworkOutcome | None = self.background.peek(*self._networks) if self._networks else None
+        self.unbounded = outcome.own if outcome else None
+        return outcome
+
+    def have_passed(self) -> bool:
+        """Wait for both stages. True if neither has met a violation or an error."""
+        calls = filter(None, [self._networks, self._simulation and (_simulate, *self._simulation)])
+        outcomes = (self.background.peek(*call) for call in calls if self.background.has_job(*call))
+        return all(each is not None and each.violation is None for each in outcomes)
 
     def simulate(self, then: Callable[[], Result | None]) -> Result | None:
         """Take long runs beyond the bounds. If they find nothing, return the outcome of the later stages in `then`.
 
         While a child takes the runs, those stages do not wait. A finding discards whatever they have done.
         """
-        recheck = self.recheck
-        arguments = self._plan_simulation(recheck.counts.distinct)
-        self.background.cancel(_simulate, but=arguments)
+        recheck, arguments = self.recheck, self._simulation
         if not arguments:
             return then()
         before = evolve(recheck, tried=[], notes=[], warnings=[])
@@ -206,14 +222,11 @@ class ClusterStages:
     def search_networks(self, *, is_deciding: bool = False) -> Result | None:
         """Search on an unbounded network. If it `is_deciding`, repeat only the model's own instance, with more effort."""
         recheck = self.recheck
-        if not (
-            call := self._plan_networks(recheck.properties, recheck.counts.distinct, is_deciding=is_deciding)
-        ):
+        if not (call := self._plan_networks(None) if is_deciding else self._networks):
             return None
-        self.background.cancel(call[0], but=call[1:])
         outcome = self.background.take(*call)
         recheck.forget_own_network()
-        recheck.tried += outcome.tried
+        recheck.tried += map(recheck.drop_witnessed, outcome.tried)
         self.unbounded = outcome.own
         self.searched |= outcome.ran
         recheck.notes += outcome.notes
@@ -224,17 +237,15 @@ class ClusterStages:
             return recheck.report_violation(result, attempt)
         return None
 
-    def _plan_networks(
-        self, properties: Sequence[PropertyResult], states: int, *, is_deciding: bool = False
-    ) -> tuple[Any, ...]:
+    def _plan_networks(self, states: int | None) -> tuple[Any, ...]:
+        properties = self.recheck.properties
         if self.recheck.first.cluster is None or IN_FLIGHT not in self.bounds or not properties:
             return ()
         from checker.checking.plan.network_recheck import Networks, search_networks
 
         kinds = {prop.name: prop.kind for prop in properties}
-        if is_deciding:
+        if states is None:
             return search_networks, kinds, Networks(((),), budgets.DECIDING_EFFORT, is_deciding=True)
-        states = states if states < budgets.SMALL_STATES else budgets.FIRST_STATES  # as in `start_early`
         proportional = max(budgets.MIN_EFFORT, budgets.EFFORT_PER_STATE * states)
         most, three = budgets.CLAIMED_EFFORT, self._find_three_nodes()
         has_more_nodes = self.declared or three or self.recheck.first.cluster.nodes > 2

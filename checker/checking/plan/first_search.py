@@ -1,7 +1,7 @@
 """The bounded search of a model with its own constants. By default, that of a cluster has a budget, so that it ends.
 
-A search of three nodes may have a million states or ten billion, and only its first levels can tell. So it stops early,
-and starts again with a larger budget if the sizes of those levels suggest that it will end. An estimate that is wrong
+A search of three nodes may have a million states or ten billion, and only its first levels can tell. So it pauses early,
+and gets a larger budget if the sizes of those levels suggest that it will end. An estimate that is wrong
 costs time or coverage, which the report shows. It never turns an unfinished search into a pass.
 
 The budget does not apply if the user chooses how the search runs, with `--no-larger-bounds`, `--max-states`,
@@ -27,7 +27,7 @@ from checker.result.diagnostics import StopReason
 from checker.result.result import Result
 
 MARGIN, MAX_LEAP = 4, 16
-"""A search that starts again gets this multiple of its estimated cost, but at most the second multiple of its budget."""
+"""A search that goes on gets this multiple of its estimated cost, but at most the second multiple of its budget."""
 
 WINDOW = 3
 """The number of levels over which growth is averaged."""
@@ -39,6 +39,7 @@ class FirstSearch:
     def __init__(self, model: Model[Any], options: CheckOptions) -> None:
         self._model, self._options, self._meter = model, options, options.start_meter()
         self._trial, budget = Trial(), options.budget
+        self._states: float = budgets.FIRST_STATES
         is_requested = not (budget.whole_levels or options.keep_going or options.unbounded_network)
         self.may_be_replaced = is_requested and isinstance(model, Cluster) and not has_processes(model)
         """True if other stages should still run after a search that is too large."""
@@ -55,25 +56,35 @@ class FirstSearch:
         )
         return result, result.stop_reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
 
-    def run(self, states: float | None = None) -> Result:
-        """Search. If there is a budget, it is `states`, or by default the first one."""
-        self._trial.is_alone = False
-        self._trial.budget = limit_states(self._options.budget, states) if self.is_budgeted else None
+    def run(self, reach: Callable[[], int] = lambda: 0) -> Result:
+        """Search. If there is a budget, a native search goes on beyond it while its end seems within `reach` states."""
+
+        def extend(levels: Sequence[int]) -> Budget | None:
+            return limit() if self._raise_budget(levels, reach) else None
+
+        def limit() -> Budget:
+            self._trial.budget = evolve(limit_states(self._options.budget, self._states), extend=extend)
+            return self._trial.budget
+
+        self._trial.is_alone, self._trial.budget = False, limit() if self.is_budgeted else None
         return run_check(self._model, self._options, trial=self._trial, meter=self._meter)
 
     def go_on(self, result: Result, reach: Callable[[], int]) -> Result:
-        """Repeat a search that its budget has stopped with larger ones, while its end seems within `reach` states."""
-        states: float = budgets.FIRST_STATES
+        """The same for a search that CPython has slowed down, which cannot pause and has to start again."""
         while self.is_budgeted and result.stop_reason is StopReason.STATE_LIMIT and result.unfinished:
-            levels = result.unfinished.levels
-            # If CPython has used up the budget, later states will cost at least what those of the last level did.
-            cost = states / levels[-1] if levels and sum(levels) < states else 1
-            estimate = max(cost * estimate_states(levels), states + 1)
-            if estimate > (most := reach()):
+            if not self._raise_budget(result.unfinished.levels, reach):
                 break
-            states = min(MARGIN * estimate, MAX_LEAP * states, most)
-            result = self.run(states)
+            result = self.run(reach)
         return result
+
+    def _raise_budget(self, levels: Sequence[int], reach: Callable[[], int]) -> bool:
+        # If CPython has used up the budget, later states will cost at least what those of the last level did.
+        cost = self._states / levels[-1] if levels and sum(levels) < self._states else 1
+        estimate = max(cost * estimate_states(levels), self._states + 1)
+        if estimate > budgets.REACHABLE_STATES or estimate > (most := reach()):
+            return False
+        self._states = min(MARGIN * estimate, MAX_LEAP * self._states, most)
+        return True
 
 
 def limit_states(budget: Budget, states: float | None = None) -> Budget:

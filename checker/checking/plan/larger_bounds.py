@@ -2,10 +2,10 @@
 
 1. The first search, for as long as it is cheaper in Python than a compilation.
 2. For node classes, a brief simulation.
-3. The rest of the first search. That of a cluster has a budget, so that no stage waits for one that may never end.
-4. For a cluster, the simulator, and then searches on an unbounded network: of the model, of the instances that
-   `@tolerates` declares, with three nodes, and with each bound raised by one. They run on other cores from step 2 on.
-   Then an unfinished first search goes on if its end is within reach. Otherwise a smaller instance ends the plan.
+3. For a cluster, searches on an unbounded network: of the model, of the instances that `@tolerates` declares, with three
+   nodes, and with bounds raised by one. If they decide everything for large node classes, no bounded search follows.
+4. The rest of the first search. That of a cluster pauses at a budget until the simulator has ended, which runs on another
+   core from step 2 on. It goes on if its end is within reach. Otherwise a smaller instance ends the plan.
 5. Exhaustive searches, for the properties that those leave open. A bound that is too small hides bugs, and a search
    cannot detect that. The declared instances come first. Then each bound is raised by one, then all of them together,
    then all by more, in proportion to the first search. An instance is skipped if it is unlikely to finish within the
@@ -14,12 +14,12 @@
    simulator does not check.
 7. A short search for the code that no stage has run.
 
-The first violation in this order is the result, whichever core finds it first.
+The result is the same whichever core is first. A violation within the budget of the first search has priority, because its
+trace is a shortest one. Then come the simulator and the other stages, in this order.
 
 The stages run on several cores unless `--workers 1` is given, and each pass is printed on standard error when
 it is known. A declared instance that was neither searched nor sampled is a gap. After Ctrl-C or `--timeout`, the
-result of the first search stands, with a gap for each claim that was not covered. Only the first search finds a
-shortest counterexample.
+result of the first search stands, with a gap for each claim that was not covered.
 """
 
 import time
@@ -54,6 +54,7 @@ from checker.checking.plan.smaller_instances import (
     check_smaller,
     list_growing,
     list_undecided,
+    replace_first,
     warn_of_growth,
 )
 from checker.checking.plan.unrun_code import warn_of_unrun_lines, warn_of_untaken_actions
@@ -97,16 +98,19 @@ def check_by_plan(
         first, needs_compiler = search.try_in_python() if search.is_budgeted else (search.run(), False)
         plan = _Plan.of(check, first, search, background, free, announce) if needs_compiler else None
         if plan is not None:
-            plan.cluster.start_early()
+            plan.cluster.start(budgets.FIRST_STATES)
             if is_brief and (violation := background.take(simulate_briefly, free)) is not None:
                 return plan.recheck.report_violation(violation, violation.larger_bounds[-1])
-            first = plan.recheck.first = search.run()
+            first = plan.search_first(may_skip=is_brief)
         background.cancel(simulate_briefly)
         is_cut = search.may_be_replaced and first.stop_reason in TOO_LARGE and not first.violated
         if first.states is None or not (is_cut or _has_passed(first)):
             return first
         with timed("recheck"):
-            return (plan or _Plan.of(check, first, search, background, free, announce)).result()
+            if plan is None:
+                plan = _Plan.of(check, first, search, background, free, announce)
+                plan.cluster.start(first.states.distinct)
+            return plan.result()
 
 
 def _has_passed(result: Result) -> bool:
@@ -129,7 +133,8 @@ class _Plan:
     walks: WalkStage
     announce: Callable[[Result], None] | None
     has_searched: bool = False
-    """True if the first search has finished, and nothing has had to replace it."""
+    """True if the first search has finished, or `is_skipped` because the unbounded network has done its job."""
+    is_skipped: bool = False
 
     @staticmethod
     def of(
@@ -145,6 +150,16 @@ class _Plan:
         cluster = ClusterStages(recheck, background, free, bounds, declared)
         searches = LargerSearches(recheck, background, bounds, declared)
         return _Plan(recheck, search, cluster, searches, WalkStage(recheck, searches, cluster), announce)
+
+    def search_first(self, *, may_skip: bool) -> Result:
+        """Run the first search in native code, unless it could add nothing to those on an unbounded network."""
+        recheck, cluster = self.recheck, self.cluster
+        networks = cluster.peek_networks()
+        if may_skip and networks is not None and networks.own is not None and networks.is_sufficient:
+            recheck.first, self.is_skipped = replace_first(recheck.first, networks.own), True
+        else:
+            recheck.first = self.search.run(lambda: self._choose_reach() if cluster.have_passed() else 0)
+        return recheck.first
 
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
@@ -187,6 +202,9 @@ class _Plan:
             is_endless = cluster.unbounded is None and warn_of_growth(recheck)
             return None if is_endless else self._run(self._decide_safety, self._check_smaller)
         self.has_searched = True
+        if self.is_skipped:
+            recheck.forget_own_network()
+            return None
         searches.prepare()
         stages = searches.search_declared, searches.search_first_round, searches.search_further
         return self._run(*stages) if recheck.properties else None
@@ -208,7 +226,7 @@ class _Plan:
         return None
 
     def _announce_first(self) -> None:
-        if self.announce is not None and not self.recheck.first.stopped:
+        if self.announce is not None and not (self.recheck.first.stopped or self.is_skipped):
             self.announce(self.recheck.first)
 
     def _decide_safety(self) -> Result | None:

@@ -14,7 +14,7 @@ from contextlib import suppress
 
 from attrs import Factory, define, evolve, frozen
 
-from checker.checking.plan.budgets import MAX_EFFORT
+from checker.checking.plan.budgets import MAX_EFFORT, MIN_EFFORT
 from checker.checking.plan.larger_instances import valid_instance
 from checker.checking.plan.recheck import (
     Allowance,
@@ -77,9 +77,12 @@ class _UnboundedSearches:
         if crashes and not self.counts_crashes:
             with suppress(SpecError, Unsupported):  # the search that counts shows whether this is real
                 result = search(options.properties, any_crashes=True)
-            self.counts_crashes = result is None or _count_crashes(result) > crashes
+            self.counts_crashes = result is None or any(_count_crashes(x) > crashes for x in result.violated)
         if result is None or self.counts_crashes:
             return search(options.properties)
+        result = evolve(
+            result, properties=tuple(x for x in result.properties if _count_crashes(x) <= crashes)
+        )
         undecided = _list_undecided(options.properties or (), result)
         if not undecided or result.stopped or result.refuted:
             return result
@@ -102,9 +105,9 @@ def _add_deadlock_freedom(result: Result) -> Result:
     return evolve(result, properties=(*result.properties, prop))
 
 
-def _count_crashes(result: Result) -> int:
-    """Return the most crashes in any counterexample or witness."""
-    return max((prop.trace.steps[-1].state.crashes for prop in result.properties if prop.trace), default=0)
+def _count_crashes(prop: PropertyResult) -> int:
+    """Return the number of crashes in a counterexample or witness."""
+    return int(prop.trace.steps[-1].state.crashes) if prop.trace else 0
 
 
 def _list_undecided(names: Sequence[str], result: Result) -> list[str]:
@@ -118,9 +121,9 @@ def _combine(uncounted: Result, counted: Result) -> Result:
         return counted
     if counted.stopped:
         return uncounted
-    if not counted.properties:
-        return evolve(uncounted, notes=counted.notes)
-    return evolve(counted, properties=(*uncounted.properties, *counted.properties))
+    properties = (*uncounted.properties, *counted.properties)
+    base = uncounted if all(prop.kind == "sometimes" for prop in counted.properties) else counted
+    return evolve(base, properties=properties, notes=counted.notes)
 
 
 @frozen
@@ -151,6 +154,8 @@ class NetworkOutcome:
     notes: list[Diagnostic] = Factory(list)
     violation: Result | None = None
     own: Result | None = None
+    is_sufficient: bool = False
+    """True if a bounded search could add nothing: all claims are decided, and larger bounds are out of its reach."""
 
 
 def search_networks(check: Check, kinds: Mapping[str, str], networks: Networks) -> NetworkOutcome:
@@ -170,6 +175,7 @@ class _NetworkRecheck:
         self._searches = _UnboundedSearches(self._efforts)
         self._names = [name for name, kind in kinds.items() if kind not in ("temporal", "deadlock")]
         self._reasons: set[Diagnostic] = set()
+        self._reached: tuple[str, ...] = ()
         if obstacle := self._find_obstacle():
             self._refuse((), obstacle)
 
@@ -178,20 +184,37 @@ class _NetworkRecheck:
         own, *declared = networks.claimed
         self._check(own, networks.effort)
         own_effort = networks.effort - self._efforts.left
-        self._check_each([*declared, *networks.three])
+        for larger, share in self._efforts.divide([*declared, *networks.three]):
+            self._check(larger, share)
         last, raised = networks.claimed[-1], list(networks.raised)
         is_finished = any(each.constants == last and each.outcome == "holds" for each in outcome.tried)
         if last and is_finished and not any(name in dict(last) for larger in raised for name, _ in larger):
             raised += [(*last, *larger) for larger in raised]
-        # No instance with raised bounds can do with much less effort than the model's own.
         self._efforts.left = networks.raised_effort
-        affordable = networks.raised_effort // max(1, own_effort // 2)
-        self._check_each([larger for larger in raised if larger not in networks.claimed][:affordable])
+        self._check_raised([larger for larger in raised if larger not in networks.claimed], own_effort)
+        covered = {x.constants: x.cluster.bounded for x in outcome.tried if x.cluster is not None}
+        outcome.is_sufficient = (
+            (outcome.own is not None and outcome.own.has_passed and not outcome.own.gaps)
+            and all(covered.get(larger) == () for larger in networks.claimed)
+            and own_effort >= MIN_EFFORT
+        )
         return outcome
 
-    def _check_each(self, instances: Sequence[Larger]) -> None:
-        for larger, effort in self._efforts.divide(instances):
+    def _check_raised(self, instances: Sequence[Larger], own_effort: int) -> None:
+        """None can do with much less effort than the model's own. If that is large, the first failure ends the series."""
+        for index, larger in enumerate(instances):
+            left = self._efforts.left
+            if left < own_effort // 2:
+                return
+            effort = min(left, max(left // (len(instances) - index), own_effort * 5 // 4))
             self._check(larger, effort)
+            self._efforts.left = max(
+                self._efforts.left, left - effort
+            )  # an overrun must not starve the others
+            if own_effort >= MIN_EFFORT and any(
+                x.outcome == "not finished" for x in self._outcome.tried[-1:]
+            ):
+                return
 
     def _find_obstacle(self) -> str | None:
         if sys.platform == "emscripten":
@@ -257,10 +280,11 @@ class _NetworkRecheck:
                 self._add_note(larger, note)
         if not larger and not result.stopped:  # what cannot be decided here cannot be in a larger instance
             undecided = _list_undecided(self._names, result)
-            self._names = [name for name in self._names if name not in undecided]
+            self._reached = list_reached(result)
+            self._names = [name for name in self._names if name not in (*undecided, *self._reached)]
         if not result.properties:
             return
-        decided = {prop.name for prop in result.properties}
+        decided = {*self._reached, *(prop.name for prop in result.properties)}
         bounded = tuple(name for name in self._kinds if name not in decided)
         outcome: AttemptStatus = "not finished" if result.stopped else "holds"
         attempt = WithLarger(

@@ -183,6 +183,8 @@ class NativeSearch:
         while (status := running.wait(POLL_MS)) is not Status.FINISHED:
             if status is Status.NEEDS_HOST:
                 try:
+                    if self._reason() is Reason.STATES:
+                        self._extend()
                     self.host.answer(running)
                 except OutOfBudget as error:
                     running.call_checked("leave")
@@ -193,6 +195,13 @@ class NativeSearch:
                 audit.run_until(now + POLL_MS / 1000, now - began)
                 stopped = self._poll_budgets()
         return stopped
+
+    def _extend(self) -> None:
+        """Ask for a larger budget, after the level that has used it up."""
+        extend = self.meter.budget.extend
+        if extend is not None and (budget := extend(self.running.levels()[0])) is not None:
+            self.meter.budget = budget
+            self.running.call_checked("extend", _c_limit(budget.max_states))
 
     def _poll_budgets(self) -> Diagnostic | None:
         """Report progress and check the budgets when due. If one has run out, stop the search and return why."""

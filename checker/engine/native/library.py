@@ -155,6 +155,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "start": (c_int, (c_void_p,)),
     "wait": (c_int, (c_void_p, c_uint64)),
     "resume": (c_int, (c_void_p,)),
+    "extend": (c_int, (c_void_p, c_uint64)),
     "leave": (c_int, (c_void_p,)),
     "stop": (None, (c_void_p,)),
     "progress": (None, (c_void_p, POINTER(Progress))),

@@ -1,7 +1,7 @@
 """Resource limits for a search, and the meter that enforces them."""
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from copy import copy
 from math import inf
@@ -26,6 +26,7 @@ class Budget:
     workers. Only Quorate's own follow-up searches set it, so `max_states` is then just a ceiling, and a search with
     wider caps keeps to its own lower budget. `python_states` is a further limit for the reference engine, which is
     a thousand times slower, and `max_escapes` one for the steps that generated code leaves to it.
+    A native search that reaches such a limit continues with the budget that `extend` returns for the sizes of its levels.
     """
 
     max_states: int | None = None
@@ -35,6 +36,7 @@ class Budget:
     whole_levels: bool = False
     python_states: int | None = None
     max_escapes: int | None = None
+    extend: Callable[[Sequence[int]], Budget | None] | None = None
 
 
 @frozen

@@ -149,8 +149,6 @@ static Step level_next(Search *s)
     if (s->positions > from) s->depth++;
     if (s->positions == from) return search_finish(s, REASON_EXHAUSTED);
     if (something_violated(s) && !s->options.keep_going) return search_finish(s, REASON_VIOLATED);
-    if (s->options.level_states && stored_states(s) >= s->options.level_states)
-        return search_cut(s, REASON_STATES);
     if (s->depth == s->options.max_depth) return search_cut(s, REASON_DEPTH);
     if (bytes_used(s) > s->options.memory_bytes) return search_cut(s, REASON_MEMORY);
     arena_release(s, from);
@@ -163,7 +161,10 @@ static Step level_next(Search *s)
     STORE(s->shown_depth, s->depth);
     STORE(s->shown_bytes, bytes_used(s));
     if (s->partitioning && LOAD(s->partitioning->save)) return search_cut(s, REASON_SAVE);
-    return STEP_SHARE;
+    if (!s->options.level_states || stored_states(s) < s->options.level_states) return STEP_SHARE;
+    if (s->partitioning) return search_cut(s, REASON_STATES);
+    s->reason = s->ending = REASON_STATES; /* unless the host calls quorate_extend */
+    return search_pause(s);
 }
 
 static Step breadth_decide(Search *s, Worker *w)

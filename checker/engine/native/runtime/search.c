@@ -110,6 +110,15 @@ EXPORT int quorate_resume(Search *s)
     return ERROR_NONE;
 }
 
+/* Raises the limit of a search that has paused because a level has reached it. */
+EXPORT int quorate_extend(Search *s, uint64_t level_states)
+{
+    if (!s->joined || s->status != STATUS_NEEDS_HOST || s->reason != REASON_STATES) return ERROR_STATE;
+    s->options.level_states = level_states;
+    s->reason = s->ending = REASON_NONE;
+    return ERROR_NONE;
+}
+
 /* Ends a search that is waiting for the host, discarding its unanswered escapes and queries. Used
  * when time runs out. */
 EXPORT int quorate_leave(Search *s)
