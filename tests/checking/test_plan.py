@@ -30,10 +30,11 @@ from quorate import (
 )
 
 from checker.checking import engines
-from checker.checking.plan import background, budgets, cluster_stages, recheck
-from checker.checking.plan.first_search import estimate_states
+from checker.checking.plan import background, budgets, cluster_stages, network_recheck, recheck
+from checker.checking.plan.first_search import FirstSearch, estimate_states
 from checker.checking.plan.further_instances import follow, list_further
 from checker.checking.unbounded import check_unbounded
+from checker.engine.native.engine import NativeSearch
 from checker.engine.search.options import CheckOptions
 from checker.library.constants import instantiate
 from checker.report.larger import describe_coverage, suggest_command
@@ -263,6 +264,48 @@ def test_an_unbounded_network_hides_no_deadlock(cls):
     assert check(cls()).refuted == ("deadlock_freedom",)
     result = check(cls(), larger_bounds=["max_in_flight"])
     assert not any(prop.holds for prop in result.properties if prop.kind == "deadlock")
+
+
+@pytest.fixture
+def first_searches(monkeypatch):
+    """Every model counts as large. Lists the bounded searches that follow the trial in Python."""
+    calls, run = [], FirstSearch.run
+    monkeypatch.setattr(network_recheck, "MIN_EFFORT", 1)
+    monkeypatch.setattr(FirstSearch, "run", lambda *arguments: calls.append(None) or run(*arguments))
+    return calls
+
+
+def test_no_bounded_search_follows_if_the_unbounded_network_decides_everything(first_searches):
+    result = check(Restless(), larger_bounds=True)
+    assert (result.exit_code, result.warnings, first_searches) == (0, (), [])
+    assert [prop.name for prop in result.properties] == ["one_winner", "someone_wins", "deadlock_freedom"]
+    assert describe_coverage(result).count("not finished") <= 1
+
+
+@frozen
+class RestlessUnreachable(Restless, Unreachable): ...
+
+
+@frozen
+class RestlessForgetful(Restless, Forgetful): ...
+
+
+@pytest.mark.parametrize("cls", [Retires, Paused, Halts, RestlessUnreachable, RestlessForgetful])
+def test_the_bounded_search_runs_if_anything_is_open_or_violated(cls, first_searches):
+    assert check(cls(), larger_bounds=True).exit_code != 0
+    assert first_searches
+
+
+def test_a_native_search_continues_in_place(monkeypatch):
+    searches, run = [], NativeSearch.run
+    monkeypatch.setattr(engines, "_search_natively_if_possible", engines._search_natively)
+    monkeypatch.setattr(engines, "TRIAL_STATES", 5)
+    monkeypatch.setattr(NativeSearch, "run", lambda search: searches.append(None) or run(search))
+    monkeypatch.setattr(budgets, "FIRST_STATES", 45)
+    result = check(ReadsNetwork(), larger_bounds=[])
+    assert result.states.distinct > budgets.FIRST_STATES
+    assert (result.exit_code, len(searches)) == (0, 1)
+    assert result.states == check(ReadsNetwork(), engine="python").states
 
 
 class Rebooter(Voter):
