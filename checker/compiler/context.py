@@ -17,7 +17,7 @@ from attrs import evolve, field, frozen
 from checker.compiler import build
 from checker.compiler.byte_strings import is_bytes
 from checker.compiler.constants import build_constant
-from checker.compiler.control_flow import assigned_names
+from checker.compiler.control_flow import assigned_names, local_names
 from checker.compiler.errors import (
     Restart,
     Signal,
@@ -373,7 +373,7 @@ class Context:
     @property
     def local_names(self) -> frozenset[str]:
         """The variables of the function, which hide globals even while they are unassigned."""
-        return frozenset() if self.source.function is _template else self.unit.locals_of(self.source.node)
+        return frozenset() if self.source.function is _template else local_names(self.source.node)
 
     def may_be_unassigned(self, name: str) -> bool:
         """True for a variable that the function reads where only some paths have assigned it."""

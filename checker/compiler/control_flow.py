@@ -56,21 +56,26 @@ def has_jump(statements: Sequence[ast.stmt], jump: type[ast.Break | ast.Continue
 
 def assigned_names(nodes: Iterable[ast.AST]) -> list[str]:
     """Return the distinct names that the statements assign, in a deterministic order."""
-    names: dict[str, None] = {}
-    for node in nodes:
-        for inner in ast.walk(node):
-            if isinstance(inner, ast.Name) and isinstance(inner.ctx, ast.Store):
-                names[inner.id] = None
-            elif isinstance(inner, _NAMING_NODES) and inner.name is not None:
-                names[inner.name] = None
-            elif isinstance(inner, ast.alias):
-                names[inner.asname or inner.name.partition(".")[0]] = None
-    return list(names)
+    return list(dict.fromkeys(name for node in nodes for name in _list_assigned(node)))
+
+
+@lru_cache(maxsize=4096)
+def _list_assigned(node: ast.AST) -> tuple[str, ...]:
+    names = []
+    for inner in ast.walk(node):
+        if isinstance(inner, ast.Name) and isinstance(inner.ctx, ast.Store):
+            names.append(inner.id)
+        elif isinstance(inner, _NAMING_NODES) and inner.name is not None:
+            names.append(inner.name)
+        elif isinstance(inner, ast.alias):
+            names.append(inner.asname or inner.name.partition(".")[0])
+    return tuple(names)
 
 
 _NAMING_NODES = (ast.MatchAs, ast.MatchStar, ast.FunctionDef, ast.ClassDef, ast.ExceptHandler)
 
 
+@lru_cache(maxsize=4096)
 def local_names(function: ast.FunctionDef) -> frozenset[str]:
     """Return the names that a function assigns, other than the variables of comprehensions and nested functions."""
     names: set[str] = set()
@@ -81,7 +86,7 @@ def local_names(function: ast.FunctionDef) -> frozenset[str]:
         elif isinstance(node, ast.FunctionDef | ast.ClassDef):
             names.add(node.name)
         elif isinstance(node, ast.Name | ast.alias | ast.pattern):
-            names.update(assigned_names([node]))
+            names.update(_list_assigned(node))
         else:
             pending += ast.iter_child_nodes(node)
     return frozenset(names)

@@ -57,8 +57,8 @@ from checker.frontend.lowering import support
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Errors, InternalError, Location, QuorateError, SpecError
 from checker.lang.extensions import is_larger_record
-from checker.lang.hints import Place
-from checker.lang.introspection import is_record_class, signature
+from checker.lang.hints import Place, memoize
+from checker.lang.introspection import is_record_class
 from checker.lang.node_steps import STEPS
 from checker.lang.owners import is_user_function
 from checker.lang.plain import python_class
@@ -221,7 +221,7 @@ def _bind_classes(
         for name, given in matched.items()
         if isinstance(given, ast.Name)
         and is_record_class(value := ctx.source.static(given, {*scope.names, *ctx.local_names}))
-        and name not in ctx.unit.locals_of(target.source.node)
+        and name not in local_names(target.source.node)
     }
     if classes:
         target = evolve(target, source=evolve(target.source, classes=classes))
@@ -274,7 +274,7 @@ def _match_arguments(
     ctx: Context, target: Callee, supplied: CallArguments, node: ast.expr
 ) -> dict[str, Argument]:
     """Match a call's arguments to the parameters. Each of `**keywords` gets a hidden parameter of its own."""
-    parameters = list(signature(target.source.function).parameters.values())
+    parameters = list(target.source.signature.parameters.values())
     matched: dict[str, Argument] = {}
     if target.receiver is not None and parameters:
         matched[parameters.pop(0).name] = target.receiver
@@ -339,7 +339,7 @@ def _argument_error(ctx: Context, target: Callee, what: str, node: ast.expr) -> 
         "subset/arguments",
         f"{target.source.label} {what}",
         "A call must pass exactly one argument for each parameter.",
-        f"It is defined as def {target.source.function.__name__}{signature(target.source.function)}.",
+        f"It is defined as def {target.source.function.__name__}{target.source.signature}.",
         ctx.at(node),
     )
 
@@ -573,6 +573,7 @@ def _bind_inlined(edit: Edit, target: Callee, name: str, given: Argument, scope:
     return edit.let(name, given)
 
 
+@memoize
 def _has_one_exit(function: ast.FunctionDef) -> bool:
     return not any(isinstance(node, ast.If | ast.Match | ast.For | ast.While) for node in ast.walk(function))
 

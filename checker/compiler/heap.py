@@ -16,7 +16,7 @@ This assumes that whatever builds a value from mutable objects reports each of t
 `tests/compiler/test_mutation.py` compares generated programs that alias and mutate with CPython.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
 from attrs import evolve, field, frozen
 
@@ -180,9 +180,13 @@ class Heap:
                 heap = heap.share(part, source.place, exact=source.exact)
         return heap
 
-    def partners(self, sources: Iterable[Source]) -> set[str]:
+    def partners(self, sources: Sequence[Source]) -> set[str]:
         """Return the cells that a new value shares with. "" is among them if it may hold one object twice."""
-        return {far.cell for near, far in self.fill(Place(""), sources).shared if near.cell == ""}
+        cells = {source.place.cell for source in sources if source.place is not None}
+        heap = Heap(
+            frozenset(pair for pair in self.shared if pair[0].cell in cells)
+        )  # `fill` copies all pairs
+        return {far.cell for near, far in heap.fill(Place(""), sources).shared if near.cell == ""}
 
     def affected(self, changed: Place) -> set[str]:
         """Return the cells that may also hold the object at a place."""

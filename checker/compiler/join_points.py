@@ -10,6 +10,7 @@ compiled once for each arrangement, so what the compiler knows about objects sta
 
 import ast
 from collections.abc import Callable, Iterable, Sequence
+from itertools import islice
 from typing import Any
 
 from attrs import evolve, frozen
@@ -68,7 +69,8 @@ def shared_continuation(ctx: Context, before: Scope, flow: Flow, changed: Iterab
 
 
 def _is_short(flow: Flow) -> bool:
-    return sum(1 for statement in flow.following for _ in ast.walk(statement)) <= MAX_DUPLICATED_NODES
+    nodes = (node for statement in flow.following for node in ast.walk(statement))
+    return next(islice(nodes, MAX_DUPLICATED_NODES, None), None) is None
 
 
 def _branch_thunk(ctx: Context, arm: Branch, flow: Flow) -> Callable[[], Expr]:

@@ -32,7 +32,7 @@ from checker.compiler.sharing import sources_of
 from checker.compiler.sources import Source
 from checker.compiler.type_table import is_hand_written
 from checker.frontend.compile_time import factories_of, is_pure
-from checker.lang.hints import Place, durability
+from checker.lang.hints import Place, durability, memoize
 from checker.lang.introspection import is_plain_class, is_record_class, signature
 from checker.lang.node_class import STATE
 from checker.lang.owners import is_user_function
@@ -180,7 +180,7 @@ def _run_constructor(ctx: Context, cls: type[Any], node: ast.Call, scope: Scope)
         return value if isinstance(value, Expr) else _new_constant(ctx, lambda: value, None, node)
 
     def assign(shared: list[Expr]) -> Expr:
-        bound = signature(source.function).bind(
+        bound = source.signature.bind(
             None, *shared[:count], **dict(zip(arguments.keywords, shared[count:], strict=True))
         )
         bound.apply_defaults()
@@ -250,6 +250,7 @@ def _declared_record_type(ctx: Context, cls: type[Any], hint: Any, node: ast.Cal
     return resolved if isinstance(resolved, RecordType) else None
 
 
+@memoize
 def _parameters(cls: type[Any]) -> tuple[dict[str, str], list[str]]:
     """Return the field for each parameter of a generated constructor, and the parameters that may be positional."""
     if attrs.has(cls):

@@ -7,6 +7,7 @@ it.
 import ast
 import inspect
 from collections.abc import Callable, Mapping
+from functools import cached_property
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -24,7 +25,7 @@ from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location
 from checker.lang.hints import Place, evaluate_hint
-from checker.lang.introspection import type_parameters_in_scope
+from checker.lang.introspection import signature, type_parameters_in_scope
 from checker.lang.owners import is_quorate_module, is_user_function
 
 
@@ -40,6 +41,11 @@ class Source:
     classes: Mapping[str, type[Any]] = field(factory=dict)
     """The parameters that a call has given a class. The function is compiled for it, and reads them as globals."""
     places: dict[tuple[int, int, int], Location] = field(factory=dict)
+
+    @cached_property
+    def signature(self) -> inspect.Signature:
+        """The function's parameters."""
+        return signature(self.function)
 
     @property
     def title(self) -> str:

@@ -232,7 +232,7 @@ def _captured_values(unit: Unit, source: Source) -> dict[str, Binding]:
     captured: dict[str, Binding] = {}
     for name, value in read_enclosed(source.function).items():
         _capture(unit, source, captured, name, value)
-    for parameter in signature(source.function).parameters.values():
+    for parameter in source.signature.parameters.values():
         if parameter.default is not parameter.empty:
             _capture(unit, source, captured, parameter.name, parameter.default)
     return captured
