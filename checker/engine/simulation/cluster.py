@@ -6,7 +6,7 @@ Nothing here is trusted: a counterexample is reported only after the reference e
 
 import copy
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from inspect import isfunction
@@ -14,7 +14,6 @@ from itertools import islice
 from random import Random
 from typing import Any, NamedTuple
 
-from checker.engine.simulation.clock import wait_for
 from checker.engine.simulation.library import DISK_LOSSES, MAX_IN_FLIGHT
 from checker.engine.simulation.scheduler import Message
 from checker.frontend.declared import Action, Declaration, Property
@@ -24,6 +23,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.goals import takes_model
+from checker.lang.node_class import list_countdowns
 from checker.lang.node_handlers import list_running_classes
 from checker.lang.node_runner import Runners
 from checker.lang.node_steps import STEPS, copy_value, isolate
@@ -385,19 +385,32 @@ class ClusterNodes:
         return sorted(self.world.timers[self.names[node]], key=order) if FIRE in self.instance.known else []
 
     def fire(self, node: int, timer: Any) -> None:
-        """See `Nodes`."""
-        due = (
-            wait_for(self, self.instance.model, node, timer) if TICK in self.instance.known else (node, timer)
-        )
-        if due is not None:
-            self.take(FIRE, self.names[due[0]], due[1])
+        """See `Nodes`. Time passes until this timer may fire, or another one must, which then fires instead.
 
-    def list_states(self) -> Sequence[Any]:
-        """See `Clock`."""
-        return [self.world.nodes[name] for name in self.names]
+        So the chosen timer is as early as the drift allows, and all others are as late.
+        """
+        while TICK in self.instance.known and self.list_countdowns(node).get(timer, 0) > 0:
+            if overdue := self.find_overdue():
+                self.take(FIRE, *overdue)
+                return
+            if not self.tick():
+                return
+        self.take(FIRE, self.names[node], timer)
+
+    def list_countdowns(self, node: int) -> Mapping[Any, int]:
+        """Return the ticks that are left of each timer with a duration."""
+        return list_countdowns(self.world.nodes[self.names[node]])
+
+    def find_overdue(self) -> tuple[Any, Any] | None:
+        """Return a node with a timer that must fire before time can pass, and that timer."""
+        for node, name in enumerate(self.names):
+            for timer, ticks in self.list_countdowns(node).items():
+                if ticks <= -self.instance.model.drift:
+                    return name, timer
+        return None
 
     def tick(self) -> bool:
-        """See `Clock`. If a message holds time up, it arrives instead."""
+        """Let one tick pass, or return False. If a message holds time up, it arrives instead."""
         if self.take(TICK):
             return True
         oldest = sorted(self.world.waited[-1], key=order) if self.world.waited else list_in_flight(self.world)

@@ -12,7 +12,6 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, S
 from random import Random
 from typing import Any, NamedTuple
 
-from checker.engine.simulation.clock import list_overdue
 from checker.engine.simulation.cluster import (
     DELIVER,
     FIRE,
@@ -30,7 +29,7 @@ from checker.frontend.declared import Action
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.goals import Goal, find_id_field
-from checker.lang.node_class import BaseNode, handled_types, list_countdowns
+from checker.lang.node_class import BaseNode, handled_types
 from checker.lang.protocol import Reply, SetTimer
 from checker.lang.system_cluster import TICK
 from checker.lang.world import Packet
@@ -457,7 +456,7 @@ class _Ending(Ending):
     def list_timers(self, node: int) -> Sequence[Any]:
         """The spec's own actions count as timers of one node, unless they are faults."""
         others = self.cluster.instance.others if node == self.nodes[0] else ()
-        countdowns = list_countdowns(self.cluster.world.nodes[self.cluster.names[node]])
+        countdowns = self.cluster.list_countdowns(node)
         due = [timer for timer in self.cluster.list_timers(node) if countdowns.get(timer, 0) <= 0]
         return [*due, *(action for action in others if not action.fault)]
 
@@ -495,16 +494,9 @@ class _Ending(Ending):
     def _wait_for_timer(self) -> None:
         """Let time pass until a timer of the group is due. The nodes that are cut off must not hold it up."""
         cluster = self.cluster
-
-        def find_next() -> int:
-            states = cluster.list_states()
-            return min(
-                (ticks for node in self.nodes for ticks in list_countdowns(states[node]).values()), default=0
-            )
-
-        while find_next() > 0:
-            if overdue := list_overdue(cluster, cluster.instance.model):
-                if not cluster.take(FIRE, cluster.names[overdue[0][0]], overdue[0][1]):
+        while min((x for node in self.nodes for x in cluster.list_countdowns(node).values()), default=0) > 0:
+            if overdue := cluster.find_overdue():
+                if not cluster.take(FIRE, *overdue):
                     return
             elif not cluster.tick():
                 return
