@@ -137,7 +137,7 @@ class _Source:
         """Yield the methods that `steps.c` needs, each with the types of its parameters."""
         known = self._instance.known
         if not self._compiler.unit.types.is_empty(self.packet):
-            yield from (("run_receive", "w packet"), ("list_packets", "node step"))
+            yield from (("on_packet", "w packet"), ("list_packets", "node step"))
         if self._watch.timers:
             yield from ((name, "w node timer") for name in ("run_timeout", "may_fire", "fired"))
         if self._instance.list_commands():

@@ -15,11 +15,6 @@ else:
     from checker.lang.records import evolve
 
 
-def run_receive(self: Any, w: Any, packet: Any) -> Any:
-    """Handle a message."""
-    return self.receive(packet.to, w.nodes[packet.to], packet.sender, packet.message)
-
-
 def run_timeout(self: Any, w: Any, node: Any, timer: Any) -> Any:
     """Handle a timer."""
     return self.timeout(node, w.nodes[node], timer)

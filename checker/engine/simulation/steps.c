@@ -56,11 +56,11 @@ static int take_step(Simulated *s, int function, int node, int value)
     [[maybe_unused]] Worker *worker = &s->worker;
     NODE_STEP step;
     switch (function) {
-#ifdef RUN_RECEIVE
+#ifdef ON_PACKET
     case STEP_DELIVER:
     case STEP_COPY:
     case STEP_OFFER: {
-        RUN_RECEIVE(&step, s->now, &s->packets[value]);
+        ON_PACKET(&step, s->now, &s->packets[value]);
         bool is_changed = changes_node(s, node, &step);
         if (function == STEP_OFFER) return is_changed;
         if (!is_changed && !step.item_1.length && !REMEMBERS) return OUTCOME_IDLE;
