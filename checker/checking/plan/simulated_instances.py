@@ -32,8 +32,6 @@ class Setting:
     is_meant: bool = True
     numbers: Larger = ()
     """Another range for the numbers in requests. Nodes may ignore all of those, so goals are not checked then."""
-    is_long: bool = False
-    """True for the long runs. They have too many requests to check goals or consistency models."""
 
 
 def list_settings(

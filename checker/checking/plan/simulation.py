@@ -52,6 +52,7 @@ from checker.engine.search.system import OutOfBudget
 from checker.engine.simulation.cluster import MAX_VALUES, RAISES, SimulatedModel, Violated
 from checker.engine.simulation.in_place import can_run_in_place
 from checker.engine.simulation.library import MAX_IN_FLIGHT, find_schedulers
+from checker.engine.simulation.long_runs import LongRuns
 from checker.engine.simulation.runs import Runs, Stalled
 from checker.frontend.declared import Property
 from checker.frontend.reader import declare_written, has_processes
@@ -165,18 +166,47 @@ class Simulation:
         return None
 
     def run_long(self) -> Result | None:
-        """After `run`, take a few runs that pass a threshold, such as the size of a cache. Raises SpecError and OutOfBudget."""
+        """After `run`, take a few runs that pass a threshold, such as the size of a cache. Raises SpecError and OutOfBudget.
+
+        They have too many requests to check goals or consistency models.
+        """
         settings = [x.setting for x in self._subjects if x.setting.is_meant and not x.setting.numbers]
-        if not (settings and self._in_place and "requests" in self._free and "requests" in self._bounds.uses):
+        uses = {name: use for name, use in self._bounds.uses.items() if name in self._free}
+        if not (settings and self._in_place and "requests" in uses and find_schedulers()):
             return None
-        self._settings.append(setting := evolve(min(settings, key=lambda x: abs(x.nodes - 3)), is_long=True))
-        if (prepared := self._prepare(setting, [(LONG_BOUNDS, LONG_REQUESTS)])) is None:
+        base: Any = raise_bounds(self._model, min(settings, key=lambda x: abs(x.nodes - 3)).constants)
+        try:
+            model = _raise_each(base, lift(base, uses, LONG_BOUNDS, LONG_REQUESTS))
+            runs = LongRuns(self._instantiate(model, without=list_consistency_models(type(model))))
+        except SpecError, CallError:
             return None
-        subject = _Subject(setting, 0, *prepared)
-        for _ in range(LONG_RUNS):
-            if not subject.is_done and (result := self._run_once(subject, is_suspect=False)) is not None:
-                return result
+        confine, seed = (
+            runs.instance.declaration.guard.call,
+            f"{self._options.seed or 0} {len(self._settings)}",
+        )
+        for index in range(LONG_RUNS):
+            try:
+                with listing_at_most(MAX_VALUES):
+                    violation = confine(runs.take, f"{seed} long {index}")
+                    if violation is None or confine(self._bounds.is_artefact, runs.instance, violation):
+                        continue
+            except TooManyValues:
+                return None
+            return self._report_long(runs.instance, violation)
         return None
+
+    def _report_long(self, instance: SimulatedModel, violation: Violated) -> Result | None:
+        """The bounds stay as they are, because lowering one takes a dozen replays."""
+        reporter = Reporter(self._model, instance, {}, self._free, self._options, self._shortens)
+        try:
+            outcome = reporter.report(violation).outcome
+        except Unconfirmed as reason:
+            text = f"{_describe(violation.name)} in a simulated run that cannot be replayed. {reason}"
+            self._diagnostics["long run"] = Diagnostic(NoteCode.BEYOND_CLAIMS, text)
+            return None
+        if isinstance(outcome, SpecError):
+            raise outcome
+        return outcome
 
     def _compile_if_worthwhile(self, subject: _Subject, steps: float) -> None:
         """The first runs in CPython find the shallow mistakes, and show which values the guessed types need."""
@@ -326,22 +356,13 @@ class Simulation:
         """Return runs with the first of the limits that the model accepts, and the limits from there on."""
         base: Any = raise_bounds(self._model, (*setting.constants, *setting.numbers))
         for index, (state, requests) in enumerate(() if base is None else limits):
-            monitors = {} if setting.is_long else list_consistency_models(type(base))
-            most = min([requests, *(each.max_simulated for each in monitors.values())])
-            uses = {
-                name: use
-                for name, use in self._bounds.uses.items()
-                if name in self._free or not setting.is_long
-            }
-            constants, model = lift(base, uses, state, most), base
-            if base.crashes and base.restarts and self._has_any_crashes and not setting.is_long:
+            monitors = list_consistency_models(type(base)).values()
+            most = min([requests, *(each.max_simulated for each in monitors)])
+            constants = lift(base, self._bounds.uses, state, most)
+            if base.crashes and base.restarts and self._has_any_crashes:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):
-                for pair in clamp(base, constants).items():
-                    model = raise_bounds(model, (pair,)) or model
-                if setting.is_long:
-                    instance = self._instantiate(model, without=list_consistency_models(type(model)))
-                    return Runs(instance, instance, {}, (), in_place=True), limits
+                model = _raise_each(base, constants)
                 return self._create_runs(model, {} if setting.numbers else self._goals), limits[index:]
         return None
 
@@ -390,8 +411,7 @@ class Simulation:
         runs, seed = subject.runs, f"{self._options.seed or 0} {self._settings.index(subject.setting)}"
         confine = runs.instance.declaration.guard.call
         with listing_at_most(MAX_VALUES):
-            take = runs.take_long if subject.setting.is_long else partial(runs.take, is_suspect=is_suspect)
-            finding: Violated | Stalled | None = confine(take, seed)
+            finding: Violated | Stalled | None = confine(partial(runs.take, is_suspect=is_suspect), seed)
             if isinstance(finding, Stalled) and not confine(
                 self._bounds.is_stuck_anyway, runs.instance, finding
             ):
@@ -420,7 +440,7 @@ class Simulation:
         """Return a counterexample that counts. Say why any other does not, and keep it from being found again."""
         setting, reporter = subject.setting, self._start_report(subject)
         name = outcome.name if isinstance(outcome, Violated) else outcome.progress.unmet
-        what = f"the spec {name}" if name.startswith(RAISES) else f"`{name}` is violated"
+        what = _describe(name)
         if not setting.is_meant:
             size = f"{find_size_constant(self._model)}={setting.nodes}"
             text = f"with {size}, {what} in a simulated run. If the spec is meant for that size, add @tolerates({size})."
@@ -433,8 +453,7 @@ class Simulation:
             )
         except Unconfirmed as reason:
             text = f"{what} in a simulated run that cannot be replayed. {reason}"
-            code = NoteCode.BEYOND_CLAIMS if setting.is_long else WarningCode.BEHAVIOURS_ABANDONED
-            self._diagnostics[f"{name} in a long run" if setting.is_long else name] = Diagnostic(code, text)
+            self._diagnostics[name] = Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text)
             subject.is_done = True
             return None
         constants = dict(finding.constants)
@@ -461,7 +480,6 @@ class Simulation:
         least = {
             name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *self._bounds.uses)
         }
-        least = {} if subject.setting.is_long else least  # lowering a bound takes a dozen replays
         return Reporter(self._model, subject.runs.instance, least, self._free, self._options, self._shortens)
 
     def _warn_of_broken_proof(self, subject: _Subject) -> None:
@@ -479,3 +497,14 @@ class Simulation:
             )
             if dict(constants).get("crashes", 0) <= self._get_declared(subject.setting)["crashes"]:
                 self._diagnostics[broken.name] = Diagnostic(WarningCode.BROKEN_PROOF, text, name=broken.name)
+
+
+def _raise_each(model: Any, constants: dict[str, Any]) -> Any:
+    """Return the model with those of the constants that it accepts."""
+    for pair in clamp(model, constants).items():
+        model = raise_bounds(model, (pair,)) or model
+    return model
+
+
+def _describe(finding: str) -> str:
+    return f"the spec {finding}" if finding.startswith(RAISES) else f"`{finding}` is violated"

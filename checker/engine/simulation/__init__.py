@@ -10,6 +10,7 @@ to the searches. In an ending, the nodes outside the group are cut off if the ne
 - `cluster`: any `Cluster` as the scheduler's nodes.
 - `network`: node classes as much faster ones, whose steps come from `in_place` (CPython) or from `compiled` (C).
 - `runs`, `progress`, `shortening`: the runs of one instance, its goals in an ending, and delta debugging.
+- `long_runs`: a few runs with hundreds of requests.
 - `first_messages`: the default capacity of the network.
 
 `checking/plan` chooses the sizes, faults and budgets, and turns a finding into a result.

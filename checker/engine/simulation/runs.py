@@ -15,7 +15,6 @@ from contextlib import suppress
 from copy import deepcopy
 from functools import partial
 from random import Random
-from traceback import walk_tb
 from typing import TYPE_CHECKING, NamedTuple
 
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, SimulatedModel, Trace, Violated
@@ -33,19 +32,15 @@ from checker.engine.simulation.scheduler import (
     Run,
     Style,
     draw_calm,
-    draw_long,
     draw_partitions,
     draw_succession,
 )
 from checker.engine.simulation.shortening import drop_duplicates, repeat, reproduce, shorten
-from checker.frontend.code_tracer import TooManyIterations, limit_iterations
 from checker.frontend.declared import Property
 from checker.lang.errors import CallError, SpecError
 from checker.lang.freezing import Misfit
 from checker.lang.goals import Goal
 from checker.lang.guesses import Guesses
-from checker.lang.owners import is_spec_file
-from checker.lang.wrappers import as_written
 
 if TYPE_CHECKING:
     from checker.engine.simulation.compiled import CompiledSteps
@@ -90,17 +85,8 @@ ESCAPE_SHARE, MAX_ESCAPES = 0.25, 0.1
 MAX_COMPILATIONS = 3
 """The steps are compiled again if a run has outgrown a guessed type."""
 
-LONG_BRANCHES, LONG_SPARE_REQUESTS = 25, 10
-"""How many short runs go on from the end of a long one, and how many requests it leaves to them."""
-
-LONG_ITERATIONS = 600_000
-"""Maximum number of iterations of the spec's loops in a long run. A property may take exponential time in its length."""
-
 MAX_OBSERVED = 1500
 """Maximum number of states and messages from which the types of compiled code are guessed."""
-
-_EXPONENTIAL = frozenset({"subsets", "maps", "permutations", "combinations", "product"})
-"""No budget can stop these functions, so a spec that names one gets no long runs."""
 
 _NETWORK_NAMES = frozenset({"in_flight", "links", "waited", "fifo", "max_in_flight"})
 """A compiled state has no network, so no property may read these."""
@@ -172,57 +158,6 @@ class Runs:
             return self._take_in_place(Random(f"{seed} in place {self._in_place_steps}"))
         self.count += 1
         return self._take_whole(seed, is_suspect=is_suspect)
-
-    def take_long(self, seed: str) -> Violated | None:
-        """Take a run in place that makes most requests of the instance, and short runs with more faults from its end.
-
-        A property that is too slow for such states is dropped.
-        """
-        random, instance = Random(f"{seed} long {self.count}"), self.instance
-        if self._watch is None or not instance.start(random):
-            return None
-        codes = [x for x in instance.declaration.guard.statics.codes.values() if is_spec_file(x.co_filename)]
-        if any(_EXPONENTIAL.intersection(code.co_names) for code in codes):
-            return None
-        self.count += 1
-        try:
-            with limit_iterations(codes, LONG_ITERATIONS):
-                suspects = self._play_long(random)
-            if suspects:
-                repeat(
-                    instance, [suspects[0].start], [step for each in suspects for step in each.list_steps()]
-                )
-        except Violated as violation:
-            return violation
-        except TooManyIterations as error:
-            running = {frame.f_code for frame, _ in walk_tb(error.__traceback__)}
-            kept = [x for x in instance.properties if as_written(x.function).__code__ not in running]
-            self.instance = SimulatedModel(instance.declaration, kept)
-            self.instance.poll, self._watch = instance.poll, Watch(self.instance)
-        return None
-
-    def _play_long(self, random: Random) -> list[Suspect]:
-        """Return the parts of a run that seems to violate a property, if there is one."""
-        instance, watch, network = self.instance, self._watch, self._network
-        assert watch is not None
-        assert network is not None
-        steps, run = (
-            InPlaceSteps(instance, watch, instance.starts, random),
-            draw_long(random, instance.model.requests),
-        )
-        prefix = network.play(instance, steps, run, random, is_haunted=False, leaves=LONG_SPARE_REQUESTS)
-        assert prefix is not None
-        if prefix.outcome is Outcome.SUSPECTED:
-            return [prefix]
-        starts = [prefix.start._replace(world=steps.build_world(is_whole=True))]
-        for _ in range(LONG_BRANCHES):
-            steps, run = (
-                InPlaceSteps(instance, watch, starts, random),
-                draw_partitions(random, turns=TURNS[:2]),
-            )
-            if branch := network.play(instance, steps, run, random, is_haunted=False):
-                return [prefix, branch]
-        return []
 
     def compile(self) -> None:
         """Compile the steps if there are new values, unless the spec rules that out. It must not run in the sandbox."""
