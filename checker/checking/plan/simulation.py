@@ -272,7 +272,7 @@ class Simulation:
         if self._subjects and find_schedulers() is None:
             text = "without a C compiler, the simulator takes only a few random steps, which miss most deep bugs."
             diagnostics.append(Diagnostic(NoteCode.NATIVE_UNAVAILABLE, text))
-        for obstacle in [each.runs.obstacle for each in self._subjects if each.runs.obstacle][:1]:
+        if obstacle := next(filter(None, (each.runs.compilation.obstacle for each in self._subjects)), ""):
             text = f"the simulator took a tenth of its usual steps, because it could not compile them: {obstacle}."
             diagnostics.append(Diagnostic(NoteCode.SLOW_PATH, text))
         unchecked = (goal.name for goal in self.list_goal_results() if not goal.holds)

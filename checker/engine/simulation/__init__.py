@@ -9,6 +9,7 @@ to the searches. In an ending, the nodes outside the group are cut off if the ne
 - `run.c`, `partitions.c`, `calm.c`: the schedulers. `library` builds them.
 - `cluster`: any `Cluster` as the scheduler's nodes.
 - `network`: node classes as much faster ones, whose steps come from `in_place` (CPython) or from `compiled` (C).
+- `compilation`: when the steps are compiled again, or left to CPython.
 - `runs`, `progress`, `shortening`: the runs of one instance, its goals in an ending, and delta debugging.
 - `long_runs`: a few runs with hundreds of requests.
 - `first_messages`: the default capacity of the network.

@@ -12,12 +12,12 @@ states, for an ending or a lemma, use the model's actions, and so does every fin
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from copy import deepcopy
 from functools import partial
 from random import Random
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, SimulatedModel, Trace, Violated
+from checker.engine.simulation.compilation import Compilation
 from checker.engine.simulation.in_place import InPlaceSteps, Watch
 from checker.engine.simulation.library import Outcome, find_schedulers
 from checker.engine.simulation.network import Network, Suspect
@@ -37,13 +37,7 @@ from checker.engine.simulation.scheduler import (
 )
 from checker.engine.simulation.shortening import drop_duplicates, repeat, reproduce, shorten
 from checker.frontend.declared import Property
-from checker.lang.errors import CallError, SpecError
-from checker.lang.freezing import Misfit
 from checker.lang.goals import Goal
-from checker.lang.guesses import Guesses
-
-if TYPE_CHECKING:
-    from checker.engine.simulation.compiled import CompiledSteps
 
 LEMMA_STATES, LEMMA_BRANCHES, ERROR_BRANCHES = 2, 3, 40
 """In how many states of a run lemmas are checked, and how many short runs start where one is false or a step raises."""
@@ -77,19 +71,10 @@ SUCCESSION_SHARE = 0.2
 """The steps for successions of leaders, as a share of the other steps in place. They come on top of the budget."""
 
 MAX_SETBACKS = 4
-"""Maximum number of exceptions that are followed up, of traces that turn out to need a duplicate, and of false alarms."""
+"""Maximum number of exceptions that are followed up, and of traces that turn out to need a duplicate."""
 
-ESCAPE_SHARE, MAX_ESCAPES = 0.25, 0.1
-"""The share of the budget for the runs that compiled code cannot finish, and of such runs at which CPython takes over."""
-
-MAX_COMPILATIONS = 3
-"""The steps are compiled again if a run has outgrown a guessed type."""
-
-MAX_OBSERVED = 1500
-"""Maximum number of states and messages from which the types of compiled code are guessed."""
-
-_NETWORK_NAMES = frozenset({"in_flight", "links", "waited", "fifo", "max_in_flight"})
-"""A compiled state has no network, so no property may read these."""
+ESCAPE_SHARE = 0.25
+"""The share of the budget for the runs that compiled code cannot finish."""
 
 
 type _Batch = tuple[SimulatedModel, Run, int, bool]
@@ -107,7 +92,6 @@ class Runs:
     """The runs of an `instance`. `duplicating` is the same with duplicates, or else the instance itself.
 
     The first real trace to a false lemma is kept in `broken`, and the first to an exception in `error`.
-    `obstacle` says why the steps are not compiled, once that has been tried.
     """
 
     def __init__(
@@ -123,21 +107,16 @@ class Runs:
         schedulers = find_schedulers()  # before any run enters the sandbox
         self._watch = Watch(instance) if in_place and schedulers else None
         self._network = Network(self._watch) if self._watch else None
-        self._compiled: CompiledSteps | None = None
-        self._guesses = deepcopy(adapter.table) if (adapter := instance.declaration.adapter) else Guesses()
-        self._values: list[object] = []  # some states and messages that the guesses do not have yet
+        self.compilation = Compilation(instance)
         self._last_batch: _Batch | None = None
         self._retry: _Batch | None = None
-        self._escapes = Counter[int]()  # by their line of C
-        self._compilations = self._compiled_runs = 0
         self._novel: list[tuple[SimulatedModel, Suspect]] = []
-        self.count = self._whole_count = self._whole_steps = self._in_place_steps = self._false_alarms = 0
+        self.count = self._whole_count = self._whole_steps = self._in_place_steps = 0
         self._in_place_cost = self._succession_cost = self._escape_cost = 0.0
         self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
         self.mismatched: set[str] = set()
-        self.obstacle = ""
         self.broken: Violated | None = None
         self.error: Violated | None = None
 
@@ -161,34 +140,9 @@ class Runs:
 
     def compile(self) -> None:
         """Compile the steps if there are new values, unless the spec rules that out. It must not run in the sandbox."""
-        watch, values = self._watch, self._values
-        if watch is None or not values or self.obstacle:
-            return
-        if watch.has_own_actions:
-            self.obstacle = "the model has an action of its own"
-            return
-        if names := sorted(watch.reads & _NETWORK_NAMES):
-            self.obstacle = f"a property reads `{names[0]}`"
-            return
-        from checker.engine.native.layout.literals import Unrepresentable
-        from checker.engine.simulation.compiled import (
-            CompiledSteps,
-            declare_widely,
-        )  # small models need no compiler
-
-        self._values, compiled = [], self._compiled
-        try:
-            declaration = declare_widely(self.instance, self._guesses, values)
-            if compiled is None or (
-                compiled.state != declaration.state and self._compilations < MAX_COMPILATIONS
-            ):
-                self._compilations, self._compiled_runs, self._escapes = self._compilations + 1, 0, Counter()
-                self._compiled = CompiledSteps(self.instance, watch, declaration)
-                self._retry = self._last_batch if compiled else None  # it may have ended at a finding
-        except (SpecError, CallError) as error:
-            self.obstacle, self._compiled = error.problem.what, None
-        except Misfit, Unrepresentable:
-            self.obstacle, self._compiled = "a first state or a request does not fit its type", None
+        is_again = self.compilation.steps is not None
+        if self._watch and self.compilation.update(self._watch):
+            self._retry = self._last_batch if is_again else None  # it may have ended at a finding
 
     def repeat_novel_runs(self, is_done: Callable[[], bool]) -> None:
         """Repeat in CPython the compiled runs that were the first to take some branch, the rarest first."""
@@ -245,62 +199,50 @@ class Runs:
         """Continue a trace, or start anew. Raises Violated if the run has a finding that the model's own actions repeat."""
         assert self._watch is not None
         assert self._network is not None
-        compiled, totals = None if prefix else self._compiled, self._network.totals
+        compiled, totals = None if prefix else self.compilation.steps, self._network.totals
         steps = compiled or InPlaceSteps(instance, self._watch, prefix[-1:] or self.instance.starts, random)
         runs, cost, count = totals.runs, totals.cost, BATCH if compiled else 1
         suspect = self._network.play(instance, steps, run, random, count=count, is_haunted=is_haunted)
         self.count += totals.runs - runs
-        self._compiled_runs += totals.runs - runs if compiled else 0
-        self._charge(totals.cost - cost, self._find_speed_up(compiled))
-        if isinstance(steps, InPlaceSteps) and not self._compilations and len(self._values) < MAX_OBSERVED:
-            self._values += steps.build_world(), *map(steps.get_packet, range(len(steps.packets))[:0:-8])
+        if isinstance(steps, InPlaceSteps):
+            is_delayed = getattr(instance.model, "max_delay", None) is not None
+            self._charge(totals.cost - cost, DELAYED_SPEED_UP if is_delayed else SPEED_UP)
+            self.compilation.observe(steps)
+        else:
+            self._charge(totals.cost - cost, COMPILED_SPEED_UP / max(1, steps.state_bytes / STATE_BYTES))
+            self.compilation.runs += totals.runs - runs
         if suspect is None:
             return
         if suspect.outcome is Outcome.NOVEL:
             self._novel.append((instance, suspect))
         elif compiled and suspect.outcome is Outcome.ESCAPED:
-            self._finish_escaped(instance, compiled, suspect, random)
+            self._finish_escaped(instance, suspect, random)
         else:
             self._repeat(instance, prefix, suspect)
-            self._false_alarms += compiled is not None
-            if self._false_alarms >= MAX_SETBACKS:
-                self.obstacle, self._compiled = "compiled steps have differed from CPython's", None
+            if compiled:
+                self.compilation.count_false_alarm()
 
-    def _finish_escaped(
-        self, instance: SimulatedModel, compiled: CompiledSteps, run: Suspect, random: Random
-    ) -> None:
+    def _finish_escaped(self, instance: SimulatedModel, run: Suspect, random: Random) -> None:
         """Let CPython go on where compiled code has stopped, so that what it cannot represent is still explored."""
-        self._escapes[line := compiled.locate_escape()] += 1
-        if self._escapes[line] <= 2 or self._escape_cost < ESCAPE_SHARE * self._in_place_cost:
+        if self.compilation.count_escape() <= 2 or self._escape_cost < ESCAPE_SHARE * self._in_place_cost:
             before = self._in_place_cost
             trace = self._repeat(instance, (), run)
-            if self._compilations < MAX_COMPILATIONS:
-                self._values += (step.world for step in trace[-2:])
+            self.compilation.make_room(step.world for step in trace[-2:])
             self._play_in_place(instance, trace, draw_calm(random), random, is_haunted=False)
             self._escape_cost += self._in_place_cost - before
-        elif self._escapes.total() > MAX_ESCAPES * max(self._compiled_runs, 20 * BATCH):
-            event = run.list_steps()[-1].arguments[-1:]
-            names = (getattr(each, "message", each) for each in event)
-            where = "".join(
-                f", as at `{each if isinstance(each, str) else type(each).__name__}`" for each in names
-            )
-            self.obstacle, self._compiled = f"compiled code leaves too many steps to CPython{where}", None
+        else:
+            self.compilation.skip_escape(run)
 
     def _repeat(self, instance: SimulatedModel, prefix: Trace, run: Suspect) -> Trace:
         steps = instance.steps
         try:
             return repeat(instance, prefix or [run.start], run.list_steps())
         finally:
-            self._charge(instance.steps - steps, SPEED_UP if self._compiled is None else 1)
+            self._charge(instance.steps - steps, SPEED_UP if self.compilation.steps is None else 1)
 
     def _charge(self, steps: int, speed_up: float) -> None:
         self._in_place_steps += steps
         self._in_place_cost += steps / speed_up
-
-    def _find_speed_up(self, compiled: CompiledSteps | None) -> float:
-        if compiled is not None:
-            return COMPILED_SPEED_UP / max(1, compiled.state_bytes / STATE_BYTES)
-        return SPEED_UP if getattr(self.instance.model, "max_delay", None) is None else DELAYED_SPEED_UP
 
     def _follow_up(self, instance: SimulatedModel, violation: Violated, random: Random) -> Violated | None:
         """Return a violation if it is real. After an exception, look for one nearby."""

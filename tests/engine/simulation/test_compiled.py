@@ -22,7 +22,7 @@ from quorate import (
 
 from checker.checking.plan.simulation import Simulation
 from checker.engine.search.options import CheckOptions
-from checker.engine.simulation import library, runs
+from checker.engine.simulation import compilation, library, runs
 from checker.engine.simulation.compiled import CompiledSteps, declare_widely
 from checker.engine.simulation.in_place import InPlaceSteps, Watch
 from checker.engine.simulation.network import Network
@@ -119,10 +119,10 @@ class Streaks(System[Streak]):
 @pytest.mark.usefixtures("compiles_at_once")
 @pytest.mark.parametrize("compilations", [1, 3])
 def test_a_violation_behind_a_value_that_no_guess_has_is_found(compilations, monkeypatch):
-    monkeypatch.setattr(runs, "MAX_COMPILATIONS", compilations)
+    monkeypatch.setattr(compilation, "MAX_COMPILATIONS", compilations)
     simulation = prepare(Streaks())
     assert simulation.run(3000).refuted == ("holds",)
-    assert any(each.runs._compilations for each in simulation._subjects)
+    assert any(each.runs.compilation.count for each in simulation._subjects)
 
 
 class BacksOff(Streak):
@@ -165,7 +165,7 @@ class Reporting(Streaks, System[Reporter]): ...
 def test_a_violation_with_a_number_beyond_its_guess_is_found(cls):
     simulation = prepare(cls())
     assert simulation.run(3000).refuted == ("holds",)
-    assert any(each.runs._compilations for each in simulation._subjects)
+    assert any(each.runs.compilation.count for each in simulation._subjects)
 
 
 class Primary(Role, count=1):
@@ -193,7 +193,9 @@ def test_a_compiled_run_may_begin_with_a_tick():
     first, run = simulation._subjects[0].runs, draw_calm(Random(0))
     first.compile()
     run = run._replace(rates={**run.rates, "other": 1})
-    assert first._network.play(first.instance, first._compiled, run, Random(0), is_haunted=False).list_steps()
+    assert first._network.play(
+        first.instance, first.compilation.steps, run, Random(0), is_haunted=False
+    ).list_steps()
 
 
 class Fragile(Streak):
