@@ -211,7 +211,7 @@ class Simulation:
     def _compile_if_worthwhile(self, subject: _Subject, steps: float) -> None:
         """The first runs in CPython find the shallow mistakes, and show which values the guessed types need."""
         if steps >= COMPILED_STEPS and subject.runs.cost >= FIRST_STEPS and self._options.engine != "python":
-            subject.runs.compile()
+            subject.runs.compile(steps)
 
     def repeat_novel_runs(self, is_done: Callable[[], bool]) -> None:
         """Let CPython run the lines that only compiled code has run, until it `is_done`."""
@@ -410,6 +410,7 @@ class Simulation:
         """Take a run, and return its finding unless a bound has caused that."""
         runs, seed = subject.runs, f"{self._options.seed or 0} {self._settings.index(subject.setting)}"
         confine = runs.instance.declaration.guard.call
+        runs.load_if_due()
         with listing_at_most(MAX_VALUES):
             finding: Violated | Stalled | None = confine(partial(runs.take, is_suspect=is_suspect), seed)
             if isinstance(finding, Stalled) and not confine(
@@ -418,7 +419,7 @@ class Simulation:
                 runs.excuse_stall()
                 return None
             if isinstance(finding, Stalled) and finding.progress.unmet not in self._selected:
-                del self._goals[finding.progress.unmet]
+                self._goals.pop(finding.progress.unmet, None)  # another instance may have missed it meanwhile
                 return None
             if isinstance(finding, Violated) and confine(self._bounds.is_artefact, runs.instance, finding):
                 return None

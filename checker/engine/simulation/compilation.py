@@ -34,12 +34,13 @@ _NETWORK_NAMES = frozenset({"in_flight", "links", "waited", "fifo", "max_in_flig
 class Compilation:
     """The compiled `steps` of an instance, or else the `obstacle` once that has been tried.
 
-    `count` is the number of compilations, and `runs` that of the runs since the last.
+    `count` is the number of compilations, and `runs` that of the runs since the last. While it `is_building`,
+    the steps cannot be taken.
     """
 
     def __init__(self, instance: SimulatedModel) -> None:
         self.steps: CompiledSteps | None = None
-        self.obstacle, self.count, self.runs = "", 0, 0
+        self.obstacle, self.count, self.runs, self.is_building = "", 0, 0, False
         self._instance, self._false_alarms = instance, 0
         self._guesses = deepcopy(adapter.table) if (adapter := instance.declaration.adapter) else Guesses()
         self._values: list[object] = []  # some states and messages that the guesses do not have yet
@@ -55,8 +56,8 @@ class Compilation:
         if self.count < MAX_COMPILATIONS:
             self._values += values
 
-    def update(self, watch: Watch) -> bool:
-        """Compile the steps if new values have changed their types. Return True if there are new ones."""
+    def start(self, watch: Watch) -> bool:
+        """Start to compile the steps if new values have changed their types. Return True if so."""
         values, self._values = self._values, []
         if not values or self.obstacle:
             return False
@@ -73,13 +74,21 @@ class Compilation:
             declaration = declare_widely(self._instance, self._guesses, values)
             if self.steps is None or self.steps.state != declaration.state:
                 self.count, self.runs, self._escapes = self.count + 1, 0, Counter()
-                self.steps = CompiledSteps(self._instance, watch, declaration)
-                return True
+                self.steps, self.is_building = CompiledSteps(self._instance, watch, declaration), True
         except (SpecError, CallError) as error:
             self._give_up(error.problem.what)
         except Misfit, Unrepresentable:
             self._give_up("a first state or a request does not fit its type")
-        return False
+        return self.is_building
+
+    def finish(self) -> None:
+        """Wait for the C compiler."""
+        assert self.steps is not None
+        self.is_building = False
+        try:
+            self.steps.load()
+        except CallError as error:
+            self._give_up(error.problem.what)
 
     def count_escape(self) -> int:
         """Record that the last run has escaped. Return how many have at its line of C."""

@@ -65,14 +65,19 @@ def declare_widely(instance: SimulatedModel, guesses: Guesses, values: Iterable[
 class CompiledSteps:
     """The steps of an instance in C, with the types of a `declaration` from `declare_widely`.
 
-    Raises SpecError if the spec is outside the compiled subset, CallError if the compiler fails, and Misfit or
-    Unrepresentable if a first state or a command does not fit.
+    Raises SpecError if the spec is outside the compiled subset, CallError without a C compiler, and Misfit or
+    Unrepresentable if a first state or a command does not fit. That compiler runs until `load` is called.
     """
 
     def __init__(self, instance: SimulatedModel, watch: Watch, declaration: Declaration) -> None:
         self.starts, commands, self.state = instance.starts, instance.list_commands(), declaration.state
         self.commands = Random(0).sample(commands, MAX_COMMANDS) if commands[MAX_COMMANDS:] else commands
         source = _Source(instance, watch, declaration)
+        self._packet, self._codec = source.packet, source.codec
+        self._wait = library.start_build(source.format(self.starts, self.commands), declaration.name)
+
+    def load(self) -> None:
+        """Wait for the C compiler, and prepare the steps for a run. Raises CallError if it has failed."""
         pointer, size = ctypes.c_void_p, ctypes.c_size_t
         functions: dict[str, Sequence[Any]] = {
             "measure_steps": (size,),
@@ -81,9 +86,7 @@ class CompiledSteps:
             "locate_escape": (ctypes.c_int, pointer),
             "pack_events": (ctypes.c_int, pointer, pointer, ctypes.c_int, pointer),
         }
-        path = library.build(source.format(self.starts, self.commands), declaration.name)
-        self._library = library.bind(path, functions)
-        self._packet, self._codec = source.packet, source.codec
+        self._library = library.bind(self._wait(), functions)
         self.state_bytes: int = self._library.measure_state()
         self.memory = library.allocate(self._library.measure_steps())
         self._library.prepare_steps(self.memory)

@@ -2,9 +2,10 @@
 
 import ctypes
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from enum import IntEnum, auto
+from functools import partial
 from mmap import ACCESS_COPY, mmap
 from pathlib import Path
 from typing import Any
@@ -126,13 +127,14 @@ def _format_field(name: str, kind: Any) -> str:
     return f"{'double' if kind is ctypes.c_double else f'int{8 * ctypes.sizeof(kind)}_t'} {name};"
 
 
-def build(text: str, name: str) -> Path:
-    """Return the library for some C that includes files of this folder. Raises CallError."""
+def start_build(text: str, name: str) -> Callable[[], Path]:
+    """Start to compile some C that includes files of this folder. The result waits for the library. Both raise CallError."""
     from checker.engine.native import cache as build_cache
     from checker.engine.native.compiler import require_compiler
 
     unit = build_cache.Unit(_format_declarations() + text, name, Path(__file__).parent)
-    return build_cache.build(unit, evolve(require_compiler(), quick=True))
+    build_cache.build_ahead(unit, compiler := evolve(require_compiler(), quick=True))
+    return partial(build_cache.build, unit, compiler)
 
 
 def bind(path: Path, functions: dict[str, Sequence[Any]]) -> Any:
@@ -155,9 +157,8 @@ def allocate(size: int) -> Any:
 
 def build_schedulers() -> Path:
     """Return the library of the schedulers and the network. Raises CallError."""
-    return build(
-        "".join(f'#include "{name}.c"\n' for name in ("run", "partitions", "calm", "network")), "schedulers"
-    )
+    text = "".join(f'#include "{name}.c"\n' for name in ("run", "partitions", "calm", "network"))
+    return start_build(text, "schedulers")()
 
 
 _loaded: list[Any] = []

@@ -57,6 +57,9 @@ BATCH = 16
 WHOLE_SHARE_WITH_GOALS, WHOLE_SHARE = 0.5, 0.1
 """The steps on whole states that accompany each step of that budget, with goals or lemmas and without."""
 
+EARLY_SHARE = 0.75
+"""How many of those are taken while the C compiler works. The instance may get less of the budget than it expects."""
+
 FEW_NODES = (None, None, None, None, RATES, DUEL, RELAY)
 MANY_NODES = (None, RATES, RELAY, *[DUEL] * 8)
 """The styles of the runs in place, with up to three nodes and with more. None stands for a calm run."""
@@ -110,9 +113,10 @@ class Runs:
         self.compilation = Compilation(instance)
         self._last_batch: _Batch | None = None
         self._retry: _Batch | None = None
+        self._early: tuple[int, Violated | Stalled] | None = None  # with the whole steps before its run
         self._novel: list[tuple[SimulatedModel, Suspect]] = []
         self.count = self._whole_count = self._whole_steps = self._in_place_steps = 0
-        self._in_place_cost = self._succession_cost = self._escape_cost = 0.0
+        self._in_place_cost = self._succession_cost = self._escape_cost = self._early_steps = 0.0
         self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
@@ -130,19 +134,36 @@ class Runs:
         """The part of the budget that they have used."""
         return self._in_place_cost if self._watch else self._whole_steps
 
+    @property
+    def _whole_share(self) -> float:
+        return WHOLE_SHARE_WITH_GOALS if self._goals or self._lemmas else WHOLE_SHARE
+
     def take(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
         """Take the next run, or several compiled ones."""
-        share = WHOLE_SHARE_WITH_GOALS if self._goals or self._lemmas else WHOLE_SHARE
-        if self._watch and self._whole_steps > share * self.cost:
+        turn, finding = self._early or (self._whole_steps, None)
+        if self._watch and turn > self._whole_share * self.cost and not self.compilation.is_building:
             return self._take_in_place(Random(f"{seed} in place {self._in_place_steps}"))
-        self.count += 1
-        return self._take_whole(seed, is_suspect=is_suspect)
+        if finding is None:
+            self.count += 1
+            finding = self._take_whole(seed, is_suspect=is_suspect)
+        self._early = (turn, finding) if finding is not None and self.compilation.is_building else None
+        return None if self._early else finding
 
-    def compile(self) -> None:
-        """Compile the steps if there are new values, unless the spec rules that out. It must not run in the sandbox."""
+    def compile(self, budget: float) -> None:
+        """Start to compile the steps if there are new values. It must not run in the sandbox.
+
+        While the C compiler works, the runs on whole states use up most of their part of the `budget`. How far they get
+        does not depend on its speed, and what they find waits for its turn.
+        """
         is_again = self.compilation.steps is not None
-        if self._watch and self.compilation.update(self._watch):
+        if self._watch and self.compilation.start(self._watch):
             self._retry = self._last_batch if is_again else None  # it may have ended at a finding
+            self._early_steps = EARLY_SHARE * self._whole_share * budget
+
+    def load_if_due(self) -> None:
+        """Wait for the C compiler once the early runs are over. Call this before each run, outside the sandbox."""
+        if self.compilation.is_building and (self._early or self._whole_steps > self._early_steps):
+            self.compilation.finish()
 
     def repeat_novel_runs(self, is_done: Callable[[], bool]) -> None:
         """Repeat in CPython the compiled runs that were the first to take some branch, the rarest first."""

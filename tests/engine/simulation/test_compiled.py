@@ -62,6 +62,7 @@ def test_a_compiled_run_of_a_reference_is_a_run_of_cpython(spec):
         assert network.play(instance, steps, draw_calm(random), random, is_haunted=True) is None
         values += steps.build_world(), *map(steps.get_packet, range(1, len(steps.packets)))
     compiled = CompiledSteps(instance, watch, declare_widely(instance, Guesses(), values))
+    compiled.load()
     played = (
         network.play(instance, compiled, draw_calm(random), random, is_haunted=True) for _ in range(100)
     )
@@ -191,11 +192,28 @@ def test_a_compiled_run_may_begin_with_a_tick():
     simulation = prepare(TimedRoles())
     simulation.run(50)
     first, run = simulation._subjects[0].runs, draw_calm(Random(0))
-    first.compile()
+    first.compile(0)
+    first.load_if_due()
     run = run._replace(rates={**run.rates, "other": 1})
     assert first._network.play(
         first.instance, first.compilation.steps, run, Random(0), is_haunted=False
     ).list_steps()
+
+
+def test_a_finding_that_is_made_while_the_c_compiler_works_waits_for_its_turn(monkeypatch):
+    simulation = prepare(TimedRoles())
+    simulation.run(50)
+    first, finding = simulation._subjects[0].runs, object()
+    first._whole_steps = turn = int(runs.WHOLE_SHARE * first.cost) + 50
+    monkeypatch.setattr(first, "_take_whole", lambda *_, **__: finding)
+    first.compile(10**6)
+    first.load_if_due()
+    assert first.compilation.is_building
+    assert first.take("seed", is_suspect=False) is None
+    first.load_if_due()
+    assert not first.compilation.is_building
+    assert any(first.take("seed", is_suspect=False) is finding for _ in range(1000))
+    assert runs.WHOLE_SHARE * first.cost >= turn
 
 
 class Fragile(Streak):
