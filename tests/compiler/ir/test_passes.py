@@ -104,6 +104,22 @@ def equal(left: Expr, right: Expr) -> Expr:
     return Equal(left, right, type=BOOL)
 
 
+@pytest.mark.parametrize(
+    ("positions", "names", "is_folded"),
+    [((0, 1), "ab", True), ((0, 1), "ba", False), ((1, 0), "ab", False), ((0, 1), "aa", False)],
+)
+def test_a_tuple_that_is_unpacked_and_packed_in_the_same_order_is_kept(
+    positions: tuple[int, int], names: str, *, is_folded: bool
+) -> None:
+    kind = TupleType((HEARD.type, HEARD.type))
+    pair = nodes.MakeTuple((STUCK_SET, HEARD), type=kind)
+    body: Expr = nodes.MakeTuple(tuple(Local(name, type=HEARD.type) for name in names), type=kind)
+    for name, position in zip("ba", reversed(positions), strict=True):
+        body = nodes.Let(name, nodes.Item(Local("t", type=kind), position, type=HEARD.type), body, type=kind)
+    folded = through(fold_constants, equal(nodes.Let("t", pair, body, type=kind), pair))
+    assert (folded == through(fold_constants, equal(pair, pair))) == is_folded
+
+
 def arithmetic(operator: Any, left: Expr, right: Expr) -> Expr:
     return nodes.Arithmetic(operator, left, right, type=INT)
 

@@ -89,7 +89,23 @@ def _let(folder: _Folder, node: nodes.Let, facts: FactSet) -> Expr:
         return folder.fold(body, facts) if isinstance(value, Literal) else body
     if node.name not in free_variables(node.body) and folder.is_total(node.value, facts):
         return node.body
-    return node
+    return node.value if _only_repacks(node) else node
+
+
+def _only_repacks(node: nodes.Let) -> bool:
+    """True for `let t = ... in let a = t[0] in let b = t[1] in (a, b)`.
+
+    Each level of an `elif` chain ends so if its branches change several variables, and C would copy them all.
+    """
+    body, names = node.body, list[str]()
+    while isinstance(body, nodes.Let) and isinstance(item := body.value, nodes.Item):
+        if not _is_local(item.tuple, node.name) or item.position != len(names):
+            return False
+        names.append(body.name)
+        body = body.body
+    if not isinstance(body, nodes.MakeTuple) or body.type != node.value.type:
+        return False
+    return len(names) == len(body.items) and all(map(_is_local, body.items, names))
 
 
 def _is_local(node: Expr, name: str) -> bool:
