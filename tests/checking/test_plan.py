@@ -31,10 +31,11 @@ from quorate import (
 
 from checker.checking import engines
 from checker.checking.plan import background, budgets, cluster_stages, network_recheck, recheck
-from checker.checking.plan.first_search import FirstSearch, estimate_states
+from checker.checking.plan.first_search import estimate_states
 from checker.checking.plan.further_instances import follow, list_further
 from checker.checking.unbounded import check_unbounded
 from checker.engine.native.engine import NativeSearch
+from checker.engine.search.budget import out_of_states
 from checker.engine.search.options import CheckOptions
 from checker.library.constants import instantiate
 from checker.report.larger import describe_coverage, suggest_command
@@ -266,34 +267,23 @@ def test_an_unbounded_network_hides_no_deadlock(cls):
     assert not any(prop.holds for prop in result.properties if prop.kind == "deadlock")
 
 
-@pytest.fixture
-def first_searches(monkeypatch):
-    """Every model counts as large. Lists the bounded searches that follow the trial in Python."""
-    calls, run = [], FirstSearch.run
+def test_the_first_raised_bound_that_is_too_large_ends_the_series(monkeypatch):
+    def count_unfinished():
+        result = check(Restless(), larger_bounds=True)
+        return sum(x.unbounded and x.outcome == "not finished" for x in result.larger_bounds)
+
+    monkeypatch.setattr(network_recheck._NetworkRecheck, "_record", record_unfinished)
+    monkeypatch.setattr(cluster_stages, "first_round", lambda _: [(("requests", n),) for n in (4, 5)])
+    monkeypatch.setattr(budgets, "RAISED_EFFORT", 10**6)
+    monkeypatch.setattr(budgets, "MIN_EFFORT", 10**6)
+    monkeypatch.setattr(network_recheck, "MIN_EFFORT", 10**6)
+    assert count_unfinished() == 2
     monkeypatch.setattr(network_recheck, "MIN_EFFORT", 1)
-    monkeypatch.setattr(FirstSearch, "run", lambda *arguments: calls.append(None) or run(*arguments))
-    return calls
+    assert count_unfinished() == 1
 
 
-def test_no_bounded_search_follows_if_the_unbounded_network_decides_everything(first_searches):
-    result = check(Restless(), larger_bounds=True)
-    assert (result.exit_code, result.warnings, first_searches) == (0, (), [])
-    assert [prop.name for prop in result.properties] == ["one_winner", "someone_wins", "deadlock_freedom"]
-    assert describe_coverage(result).count("not finished") <= 1
-
-
-@frozen
-class RestlessUnreachable(Restless, Unreachable): ...
-
-
-@frozen
-class RestlessForgetful(Restless, Forgetful): ...
-
-
-@pytest.mark.parametrize("cls", [Retires, Paused, Halts, RestlessUnreachable, RestlessForgetful])
-def test_the_bounded_search_runs_if_anything_is_open_or_violated(cls, first_searches):
-    assert check(cls(), larger_bounds=True).exit_code != 0
-    assert first_searches
+def record_unfinished(recheck, larger, result, record=network_recheck._NetworkRecheck._record):
+    record(recheck, larger, evolve(result, stopped=out_of_states(1)) if larger else result)
 
 
 def test_a_native_search_continues_in_place(monkeypatch):

@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Callable, Collection, Hashable, Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import Factory, define, evolve, frozen
 
@@ -32,9 +32,6 @@ from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.larger import Larger, WithLarger
 from checker.result.result import PropertyResult, Result
-
-if TYPE_CHECKING:
-    from checker.checking.plan.network_recheck import NetworkOutcome
 
 Free = bool | Collection[str]
 
@@ -121,28 +118,29 @@ class ClusterStages:
     searched: set[Hashable] = Factory(set)
     """The statements of node classes that have run on an unbounded network."""
 
+    _states: int = 0
     _simulation: Arguments = ()
     _networks: tuple[Any, ...] = ()
 
     def start(self, states: int) -> None:
-        """Start both stages, with budgets in proportion to the `states` of the first search."""
-        self._simulation, self._networks = self._plan_simulation(states), self._plan_networks(states)
+        """Start both stages, in proportion to the `states` of the first search, and as if that reached every `sometimes`."""
+        properties = [prop for prop in self.recheck.first.properties if prop.kind != "sometimes"]
+        self._states = states
+        self._simulation, self._networks = self._plan_simulation(), self._plan_networks(properties)
         if self._simulation:
             self.background.start(_simulate, *self._simulation, is_finding=lambda x: x.violation is not None)
         if self._networks:
             self.background.start(*self._networks)
 
-    def peek_networks(self) -> NetworkOutcome | None:
-        """Wait for the searches on an unbounded network. Return None if there are none, or the spec raises in them."""
-        outcome: NetworkOutcome | None = self.background.peek(*self._networks) if self._networks else None
-        self.unbounded = outcome.own if outcome else None
-        return outcome
-
     def have_passed(self) -> bool:
-        """Wait for both stages. True if neither has met a violation or an error."""
-        calls = filter(None, [self._networks, self._simulation and (_simulate, *self._simulation)])
-        outcomes = (self.background.peek(*call) for call in calls if self.background.has_job(*call))
-        return all(each is not None and each.violation is None for each in outcomes)
+        """Wait for the stages that have been started and not collected. True if none has met a violation or an error."""
+        for call in filter(None, [self._networks, self._simulation and (_simulate, *self._simulation)]):
+            if self.background.has_job(*call):
+                if (outcome := self.background.peek(*call)) is None or outcome.violation is not None:
+                    return False
+                if call is self._networks:
+                    self.unbounded = outcome.own
+        return True
 
     def simulate(self, then: Callable[[], Result | None]) -> Result | None:
         """Take long runs beyond the bounds. If they find nothing, return the outcome of the later stages in `then`.
@@ -187,9 +185,9 @@ class ClusterStages:
     def _list_simulated(self) -> list[str]:
         return [prop.name for prop in self.recheck.properties if prop.kind in SIMULATED]
 
-    def _plan_simulation(self, states: int) -> tuple[object, ...]:
+    def _plan_simulation(self) -> tuple[object, ...]:
         names = self._list_simulated()
-        steps = min(budgets.STEPS, max(budgets.MIN_STEPS, budgets.STEPS_PER_STATE * states))
+        steps = min(budgets.STEPS, max(budgets.MIN_STEPS, budgets.STEPS_PER_STATE * self._states))
         model, is_whole = self.recheck.model, self.recheck.options.properties is None
         has_checks = names or (is_whole and parts_of(type(model)))  # a handler may raise
         return (names, self.free, steps) if self.recheck.goals or (has_checks and can_simulate(model)) else ()
@@ -222,11 +220,13 @@ class ClusterStages:
     def search_networks(self, *, is_deciding: bool = False) -> Result | None:
         """Search on an unbounded network. If it `is_deciding`, repeat only the model's own instance, with more effort."""
         recheck = self.recheck
-        if not (call := self._plan_networks(None) if is_deciding else self._networks):
+        if not (call := self._plan_networks(recheck.properties, is_deciding=is_deciding)):
             return None
+        if call != self._networks:
+            self.background.cancel(call[0])
         outcome = self.background.take(*call)
         recheck.forget_own_network()
-        recheck.tried += map(recheck.drop_witnessed, outcome.tried)
+        recheck.tried += outcome.tried
         self.unbounded = outcome.own
         self.searched |= outcome.ran
         recheck.notes += outcome.notes
@@ -237,16 +237,17 @@ class ClusterStages:
             return recheck.report_violation(result, attempt)
         return None
 
-    def _plan_networks(self, states: int | None) -> tuple[Any, ...]:
-        properties = self.recheck.properties
+    def _plan_networks(
+        self, properties: Sequence[PropertyResult], *, is_deciding: bool = False
+    ) -> tuple[Any, ...]:
         if self.recheck.first.cluster is None or IN_FLIGHT not in self.bounds or not properties:
             return ()
         from checker.checking.plan.network_recheck import Networks, search_networks
 
         kinds = {prop.name: prop.kind for prop in properties}
-        if states is None:
+        if is_deciding:
             return search_networks, kinds, Networks(((),), budgets.DECIDING_EFFORT, is_deciding=True)
-        proportional = max(budgets.MIN_EFFORT, budgets.EFFORT_PER_STATE * states)
+        proportional = max(budgets.MIN_EFFORT, budgets.EFFORT_PER_STATE * self._states)
         most, three = budgets.CLAIMED_EFFORT, self._find_three_nodes()
         has_more_nodes = self.declared or three or self.recheck.first.cluster.nodes > 2
         networks = Networks(

@@ -2,10 +2,11 @@
 
 1. The first search, for as long as it is cheaper in Python than a compilation.
 2. For node classes, a brief simulation.
-3. For a cluster, searches on an unbounded network: of the model, of the instances that `@tolerates` declares, with three
-   nodes, and with bounds raised by one. If they decide everything for large node classes, no bounded search follows.
-4. The rest of the first search. That of a cluster pauses at a budget until the simulator has ended, which runs on another
-   core from step 2 on. It goes on if its end is within reach. Otherwise a smaller instance ends the plan.
+3. The rest of the first search. That of a cluster pauses at a budget, so that no stage waits for one that may never end.
+   It runs even if step 4 decides every property: only it tries all orders, evaluates `@final` and finds hidden deadlocks.
+4. For a cluster, the simulator, and then searches on an unbounded network: of the model, of the instances that
+   `@tolerates` declares, with three nodes, and with each bound raised by one. They run on other cores from step 2 on.
+   Then a paused first search goes on if its end is within reach. Otherwise a smaller instance ends the plan.
 5. Exhaustive searches, for the properties that those leave open. A bound that is too small hides bugs, and a search
    cannot detect that. The declared instances come first. Then each bound is raised by one, then all of them together,
    then all by more, in proportion to the first search. An instance is skipped if it is unlikely to finish within the
@@ -14,16 +15,16 @@
    simulator does not check.
 7. A short search for the code that no stage has run.
 
-The result is the same whichever core is first. A violation within the budget of the first search has priority, because its
-trace is a shortest one. Then come the simulator and the other stages, in this order.
+The first violation in this order is the result, whichever core finds it first.
 
 The stages run on several cores unless `--workers 1` is given, and each pass is printed on standard error when
 it is known. A declared instance that was neither searched nor sampled is a gap. After Ctrl-C or `--timeout`, the
-result of the first search stands, with a gap for each claim that was not covered.
+result of the first search stands, with a gap for each claim that was not covered. Only the first search finds a
+shortest counterexample.
 """
 
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Set
 from contextlib import suppress
 from itertools import filterfalse
 from typing import Any
@@ -54,7 +55,6 @@ from checker.checking.plan.smaller_instances import (
     check_smaller,
     list_growing,
     list_undecided,
-    replace_first,
     warn_of_growth,
 )
 from checker.checking.plan.unrun_code import warn_of_unrun_lines, warn_of_untaken_actions
@@ -101,7 +101,7 @@ def check_by_plan(
             plan.cluster.start(budgets.FIRST_STATES)
             if is_brief and (violation := background.take(simulate_briefly, free)) is not None:
                 return plan.recheck.report_violation(violation, violation.larger_bounds[-1])
-            first = plan.search_first(may_skip=is_brief)
+            first = plan.recheck.first = search.run(plan.await_reach)
         background.cancel(simulate_briefly)
         is_cut = search.may_be_replaced and first.stop_reason in TOO_LARGE and not first.violated
         if first.states is None or not (is_cut or _has_passed(first)):
@@ -133,8 +133,7 @@ class _Plan:
     walks: WalkStage
     announce: Callable[[Result], None] | None
     has_searched: bool = False
-    """True if the first search has finished, or `is_skipped` because the unbounded network has done its job."""
-    is_skipped: bool = False
+    """True if the first search has finished, and nothing has had to replace it."""
 
     @staticmethod
     def of(
@@ -150,16 +149,6 @@ class _Plan:
         cluster = ClusterStages(recheck, background, free, bounds, declared)
         searches = LargerSearches(recheck, background, bounds, declared)
         return _Plan(recheck, search, cluster, searches, WalkStage(recheck, searches, cluster), announce)
-
-    def search_first(self, *, may_skip: bool) -> Result:
-        """Run the first search in native code, unless it could add nothing to those on an unbounded network."""
-        recheck, cluster = self.recheck, self.cluster
-        networks = cluster.peek_networks()
-        if may_skip and networks is not None and networks.own is not None and networks.is_sufficient:
-            recheck.first, self.is_skipped = replace_first(recheck.first, networks.own), True
-        else:
-            recheck.first = self.search.run(lambda: self._choose_reach() if cluster.have_passed() else 0)
-        return recheck.first
 
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
@@ -202,19 +191,20 @@ class _Plan:
             is_endless = cluster.unbounded is None and warn_of_growth(recheck)
             return None if is_endless else self._run(self._decide_safety, self._check_smaller)
         self.has_searched = True
-        if self.is_skipped:
-            recheck.forget_own_network()
-            return None
         searches.prepare()
         stages = searches.search_declared, searches.search_first_round, searches.search_further
         return self._run(*stages) if recheck.properties else None
 
-    def _choose_reach(self) -> int:
+    def await_reach(self) -> int:
+        """Return how many states a paused first search may have. It goes on only if the other stages find nothing."""
+        return self._choose_reach(ignored={"sometimes"}) if self.cluster.have_passed() else 0
+
+    def _choose_reach(self, ignored: Set[str] = frozenset()) -> int:
         """Return how many states the first search may have. It gets minutes only if a pass may depend on it."""
         recheck, unbounded = self.recheck, self.cluster.unbounded
         if unbounded is None:
             return budgets.OPTIONAL_STATES if list_growing(recheck) else budgets.REACHABLE_STATES
-        kinds = {prop.kind for prop in list_undecided(recheck, unbounded)}
+        kinds = {prop.kind for prop in list_undecided(recheck, unbounded)} - ignored
         if kinds == {"deadlock"} and recheck.options.properties is None:
             return budgets.OPTIONAL_STATES
         return budgets.REACHABLE_STATES if kinds else 0
@@ -226,7 +216,7 @@ class _Plan:
         return None
 
     def _announce_first(self) -> None:
-        if self.announce is not None and not (self.recheck.first.stopped or self.is_skipped):
+        if self.announce is not None and not self.recheck.first.stopped:
             self.announce(self.recheck.first)
 
     def _decide_safety(self) -> Result | None:

@@ -77,12 +77,9 @@ class _UnboundedSearches:
         if crashes and not self.counts_crashes:
             with suppress(SpecError, Unsupported):  # the search that counts shows whether this is real
                 result = search(options.properties, any_crashes=True)
-            self.counts_crashes = result is None or any(_count_crashes(x) > crashes for x in result.violated)
+            self.counts_crashes = result is None or _count_crashes(result) > crashes
         if result is None or self.counts_crashes:
             return search(options.properties)
-        result = evolve(
-            result, properties=tuple(x for x in result.properties if _count_crashes(x) <= crashes)
-        )
         undecided = _list_undecided(options.properties or (), result)
         if not undecided or result.stopped or result.refuted:
             return result
@@ -105,9 +102,9 @@ def _add_deadlock_freedom(result: Result) -> Result:
     return evolve(result, properties=(*result.properties, prop))
 
 
-def _count_crashes(prop: PropertyResult) -> int:
-    """Return the number of crashes in a counterexample or witness."""
-    return int(prop.trace.steps[-1].state.crashes) if prop.trace else 0
+def _count_crashes(result: Result) -> int:
+    """Return the most crashes in any counterexample or witness."""
+    return max((prop.trace.steps[-1].state.crashes for prop in result.properties if prop.trace), default=0)
 
 
 def _list_undecided(names: Sequence[str], result: Result) -> list[str]:
@@ -121,9 +118,9 @@ def _combine(uncounted: Result, counted: Result) -> Result:
         return counted
     if counted.stopped:
         return uncounted
-    properties = (*uncounted.properties, *counted.properties)
-    base = uncounted if all(prop.kind == "sometimes" for prop in counted.properties) else counted
-    return evolve(base, properties=properties, notes=counted.notes)
+    if not counted.properties:
+        return evolve(uncounted, notes=counted.notes)
+    return evolve(counted, properties=(*uncounted.properties, *counted.properties))
 
 
 @frozen
@@ -154,8 +151,6 @@ class NetworkOutcome:
     notes: list[Diagnostic] = Factory(list)
     violation: Result | None = None
     own: Result | None = None
-    is_sufficient: bool = False
-    """True if a bounded search could add nothing: all claims are decided, and larger bounds are out of its reach."""
 
 
 def search_networks(check: Check, kinds: Mapping[str, str], networks: Networks) -> NetworkOutcome:
@@ -175,7 +170,6 @@ class _NetworkRecheck:
         self._searches = _UnboundedSearches(self._efforts)
         self._names = [name for name, kind in kinds.items() if kind not in ("temporal", "deadlock")]
         self._reasons: set[Diagnostic] = set()
-        self._reached: tuple[str, ...] = ()
         if obstacle := self._find_obstacle():
             self._refuse((), obstacle)
 
@@ -192,12 +186,6 @@ class _NetworkRecheck:
             raised += [(*last, *larger) for larger in raised]
         self._efforts.left = networks.raised_effort
         self._check_raised([larger for larger in raised if larger not in networks.claimed], own_effort)
-        covered = {x.constants: x.cluster.bounded for x in outcome.tried if x.cluster is not None}
-        outcome.is_sufficient = (
-            (outcome.own is not None and outcome.own.has_passed and not outcome.own.gaps)
-            and all(covered.get(larger) == () for larger in networks.claimed)
-            and own_effort >= MIN_EFFORT
-        )
         return outcome
 
     def _check_raised(self, instances: Sequence[Larger], own_effort: int) -> None:
@@ -208,9 +196,7 @@ class _NetworkRecheck:
                 return
             effort = min(left, max(left // (len(instances) - index), own_effort * 5 // 4))
             self._check(larger, effort)
-            self._efforts.left = max(
-                self._efforts.left, left - effort
-            )  # an overrun must not starve the others
+            self._efforts.left = max(self._efforts.left, left - effort)  # an overrun starves no other
             if own_effort >= MIN_EFFORT and any(
                 x.outcome == "not finished" for x in self._outcome.tried[-1:]
             ):
@@ -280,11 +266,10 @@ class _NetworkRecheck:
                 self._add_note(larger, note)
         if not larger and not result.stopped:  # what cannot be decided here cannot be in a larger instance
             undecided = _list_undecided(self._names, result)
-            self._reached = list_reached(result)
-            self._names = [name for name in self._names if name not in (*undecided, *self._reached)]
+            self._names = [name for name in self._names if name not in undecided]
         if not result.properties:
             return
-        decided = {*self._reached, *(prop.name for prop in result.properties)}
+        decided = {prop.name for prop in result.properties}
         bounded = tuple(name for name in self._kinds if name not in decided)
         outcome: AttemptStatus = "not finished" if result.stopped else "holds"
         attempt = WithLarger(

@@ -118,15 +118,6 @@ class Recheck(Check):
         )
         return evolve(self.first, notes=notes, warnings=warnings)
 
-    def drop_witnessed(self, attempt: WithLarger) -> WithLarger:
-        """Remove from an attempt the `sometimes` properties that the first search has reached since it began."""
-
-        def keep(names: Sequence[str]) -> tuple[str, ...]:
-            return tuple(name for name in names if name not in list_reached(self.first))
-
-        cluster = attempt.cluster and evolve(attempt.cluster, bounded=keep(attempt.cluster.bounded))
-        return evolve(attempt, reached=keep(attempt.reached), cluster=cluster)
-
     def forget_own_network(self) -> None:
         """Drop the attempt on an unbounded network with the model's own constants, which something else replaces."""
         self.tried = [each for each in self.tried if each.constants or not each.unbounded]

@@ -60,7 +60,7 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
         recheck.forget_own_network()
         if names:
             recheck.tried.append(cut)
-        recheck.first = replace_first(first, unbounded)
+        recheck.first = _add_witnesses(unbounded, first)
         if names:
             recheck.warnings.append(
                 _warn(names, smaller, has_claims=any(prop.kind == "temporal" for prop in left))
@@ -126,8 +126,8 @@ def _search(recheck: Recheck, constants: Larger, names: Sequence[str]) -> Result
         return None
 
 
-def replace_first(first: Result, unbounded: Result) -> Result:
-    """Return the result on an `unbounded` network, with the witnesses and warnings of an unfinished `first` search."""
+def _add_witnesses(unbounded: Result, first: Result) -> Result:
+    """Complete the result of the unbounded search, which has left out the `sometimes` that were reached before."""
     verdicts = {prop.name.removesuffix(STEPS): prop for prop in unbounded.properties}
     properties = tuple(
         verdicts.get(prop.name, prop)
