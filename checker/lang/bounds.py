@@ -175,6 +175,9 @@ SAMPLED = "__quorate_sampled__"
 MENTIONED = "__quorate_mentioned__"
 """The attribute of such a model that holds the strings and numbers which its nodes compare values with."""
 
+NEEDS_IDS = "__quorate_needs_ids__"
+"""The attribute of a model that is true if each request needs an id of its own, as for a consistency model."""
+
 EXTRA_IDS = "extra_request_ids"
 """A constant that the explorer adds in free play: how many more values a `RequestId` with a single one gets."""
 

@@ -13,6 +13,7 @@ from typing import Any, ClassVar, Never
 import attrs
 
 from checker.lang import operations, records, source
+from checker.lang.bounds import NEEDS_IDS
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError, snake_case
 from checker.lang.goals import find_id_field
@@ -27,7 +28,7 @@ DECLARED = "__quorate_consistency__"
 """The attribute of a generated invariant that holds its declaration."""
 
 GENERATED_FROM = "__quorate_generated_from__"
-"""The attribute of a generated sequential class that holds all that determines it: the base, method and replies."""
+"""The attribute of a generated sequential class that holds all that determines it: the base, method, and replies with `observe`."""
 
 DEFAULT_REQUESTS = 3
 """The number of requests unless the model sets it. A write and two reads are the least that show a stale read."""
@@ -39,22 +40,20 @@ class Consistency:
     title: ClassVar[str]
     test: ClassVar[str]
     max_simulated: ClassVar[int] = 9
-    """Maximum number of requests in a simulated run."""
+    """Maximum number of requests in a simulated run, unless it `checks_long_histories`."""
+    checks_long_histories: ClassVar[bool] = True
 
-    def __init__(self, sequential: type[Any]) -> None:
+    def __init__(self, sequential: type[Any], *, observe: Callable[[Any], object] | None = None) -> None:
         if not is_record_class(sequential):
             what = f"`{type(self).__name__}` is given {sequential!r}, which is not a class of the spec"
             raise SpecError(
                 "model/consistency", what, instead=f"Write {type(self).__name__}(Register), with a class."
             )
         self.method = _find_method(sequential)
-        hint = readable_hints(getattr(sequential, self.method)).get("return")
-        classes = () if hint is None else members(hint)
-        self.replies: tuple[type[Any], ...] = (
-            classes if all(isinstance(each, type) for each in classes) else ()
-        )
-        """The classes of its replies; empty if it does not say."""
-        self.sequential = _as_record(sequential, self.method, self.replies)
+        returned = _list_classes(readable_hints(getattr(sequential, self.method)).get("return"))
+        self.replies = returned if observe is None else _list_observed(sequential, observe)
+        """The classes of the replies that it predicts; empty if it does not say."""
+        self.sequential = _as_record(sequential, self.method, returned, observe)
 
     def counts(self, reply: type[Any]) -> bool:
         """False for a class of reply that the sequential class never gives, such as a refusal."""
@@ -76,12 +75,14 @@ class Linearizable(Consistency):
 
     - The class has one method, or one named `apply`, which takes a request and returns the reply. If requests have
       a `RequestId`, it copies that to the reply.
+    - If the class cannot predict a whole reply, pass `observe=`, a function from a reply to the part that it returns.
+      The annotation of its parameter names the classes of reply that count.
     - The declaration becomes an invariant with the name that it is assigned to. `atomic = None` removes it in a
       variant.
     - Each class of request must get a reply in some behaviour, or the check would be empty. That is a generated
       property such as `read_is_answered`. Set it to None if the request never gets one.
-    - The simulator makes nine requests, or five for `Causal`. Each needs an id of its own, and `RequestId[int]` has
-      `largest_int` + 1 of them.
+    - The simulator makes nine requests, or five for `Causal`. Each gets an id of its own, unless you bound
+      the `RequestId` to several values.
     - `quorate cluster torture` checks the replies of real nodes too; for `Causal`, only the first seven.
     """
 
@@ -116,6 +117,7 @@ class Causal(Consistency):
     """
 
     title, test, max_simulated = "causally consistent", "has_causal_order({})", 5
+    checks_long_histories = False
 
     def holds(self, history: operations.History) -> bool:
         """See `Consistency`."""
@@ -147,6 +149,24 @@ def _refuse(cls: type[Any], what: str, instead: str) -> SpecError:
     return SpecError("model/consistency", what, instead=instead, at=source.at_class(cls))
 
 
+def _list_classes(hint: Any) -> tuple[type[Any], ...]:
+    classes = () if hint is None else members(hint)
+    return classes if all(isinstance(each, type) for each in classes) else ()
+
+
+def _list_observed(sequential: type[Any], observe: Any) -> tuple[type[Any], ...]:
+    """Return the classes of reply that the parameter of `observe` names."""
+    parameters = list(signature(observe).parameters) if isfunction(observe) else []
+    classes = _list_classes(readable_hints(observe).get(parameters[0])) if len(parameters) == 1 else ()
+    if not classes:
+        what = "`observe` is not a function whose one parameter is annotated with classes of reply"
+        instead = (
+            f"Write def observe(reply: Written | Value), and return what `{sequential.__name__}` predicts."
+        )
+        raise _refuse(sequential, what, instead)
+    return classes
+
+
 def _find_method(cls: type[Any]) -> str:
     public = [name for name in dir(cls) if not name.startswith("_") and isfunction(getattr(cls, name))]
     names = ["apply"] if "apply" in public else public
@@ -164,19 +184,22 @@ class Object(Base):
         if {is_wrong}:
             raise TypeError("`{method}` returns a class that its annotation lacks")
         return after, reply
+    def _observe(self, reply):
+        return {observed}
 """
 
 
-def _as_record(cls: type[Any], method: str, replies: Sequence[type[Any]]) -> type[Any]:
-    """Return a subclass with `_take`, whose instances have their own fields and are equal if those are."""
+def _as_record(cls: type[Any], method: str, replies: Sequence[type[Any]], observe: Any) -> type[Any]:
+    """Return a subclass with `_take` and `_observe`, whose instances have their own fields and are equal if those are."""
     classes = {f"Reply{index}": each for index, each in enumerate(replies)}
     is_wrong = " and ".join(f"not isinstance(reply, {name})" for name in classes) or "False"
-    text = _SEQUENTIAL.format(method=method, is_wrong=is_wrong)
-    record: type[Any] = _execute(text, cls, source.at_function(getattr(cls, method)), Base=cls, **classes)[
-        "Object"
-    ]
+    text = _SEQUENTIAL.format(
+        method=method, is_wrong=is_wrong, observed="observe(reply)" if observe else "reply"
+    )
+    at = source.at_function(getattr(cls, method))
+    record: type[Any] = _execute(text, cls, at, Base=cls, observe=observe, **classes)["Object"]
     record.__name__ = cls.__name__
-    setattr(record, GENERATED_FROM, (cls, method, replies))
+    setattr(record, GENERATED_FROM, (cls, method, (replies, observe)))
     fields = () if attrs.has(cls) else _declare_fields(record, cls)
     is_equal = " and ".join(f"self.{name} == other.{name}" for name in fields) or "self == other"
     text = f"def _equals(self, other):\n    return {is_equal}\n"
@@ -259,7 +282,9 @@ def add_monitor(cls: type[Any]) -> None:
     for name, value in values.items():  # the messages of a variant may differ
         if hasattr(value, _GENERATED):
             setattr(cls, name, getattr(Cluster, name, None))
-    if not (models := list_consistency_models(cls)):
+    models = list_consistency_models(cls)
+    setattr(cls, NEEDS_IDS, bool(models))
+    if not models:
         return
     types = type_arguments(cls, Cluster)
     requests, replies = (() if types[each] is Never else members(types[each]) for each in (C, R))
@@ -267,9 +292,8 @@ def add_monitor(cls: type[Any]) -> None:
     counted = [reply for reply in replies if first.counts(reply)]
     if not (requests and counted) or any(counted != [*filter(each.counts, replies)] for _, each in others):
         what = f"the nodes of `{cls.__name__}` do not answer requests with the replies of `{first.sequential.__name__}`"
-        raise _refuse(
-            cls, what, f"Declare the same classes in `replies=` and as the result of `{first.method}`."
-        )
+        instead = f"Declare the same classes in `replies=` and as the result of `{first.method}`, or pass `observe=`."
+        raise _refuse(cls, what, instead)
     ids = {each: find_id_field(cls, each) for each in (*requests, *counted)}
     if any(ids.values()) and (lacking := [each for each in ids if not ids[each]]):
         what = f"`{lacking[0].__name__}` has no `RequestId`, although other requests or replies have one"

@@ -11,7 +11,7 @@ from itertools import product
 from types import FrameType
 from typing import Annotated, Any, TypeVar, get_args, get_origin
 
-from checker.lang.bounds import MENTIONED, SAMPLED
+from checker.lang.bounds import MENTIONED, NEEDS_IDS, SAMPLED
 from checker.lang.hints import (
     Given,
     all_type_arguments,
@@ -119,6 +119,7 @@ class RecordSubstitutions:
         self._cls = cls
         self.sampled = {(record, name) for record, name, _ in getattr(cls, SAMPLED, ())}
         self.strings = [value for value in getattr(cls, MENTIONED, ()) if type(value) is str]
+        self.needs_ids: bool = getattr(cls, NEEDS_IDS, False)
         self._levels = [
             owner for owner in reversed(cls.__mro__) if any(True for _ in _find_extensions(cls, owner))
         ]

@@ -2,7 +2,7 @@
 
 This generalises the monitor of `specs.consistency.clients` from a store to any class. It is written in the
 specification language, so a search compiles it. `state._take(request)` returns a new state of the sequential class and
-the reply. `state._equals(other)` compares field by field, since `==` does not compile for a record that holds a dict.
+the reply, or its part `state._observe(reply)`. `state._equals(other)` compares field by field, since `==` does not compile for a record that holds a dict.
 An operation without a reply may take effect at any time after it began, or never.
 """
 
@@ -67,6 +67,15 @@ def _is_listed(prefix: tuple[Flags, Any], prefixes: list[tuple[Flags, Any]]) -> 
     return any(taken == prefix[0] and state._equals(prefix[1]) for taken, state in prefixes)
 
 
+def _is_subsumed(prefix: tuple[Flags, Any], prefixes: list[tuple[Flags, Any]], answered: Flags) -> bool:
+    """True if a listed prefix has the same state, and lacks at most some pending operations, which nothing must follow."""
+    return any(
+        all(flag == prefix[0][index] or not (flag or answered[index]) for index, flag in enumerate(taken))
+        and state._equals(prefix[1])
+        for taken, state in prefixes
+    )
+
+
 def has_total_order(operations: History, first: Any, in_time: bool) -> bool:
     """True if one order of the operations explains all replies.
 
@@ -85,12 +94,12 @@ def has_total_order(operations: History, first: Any, in_time: bool) -> bool:
                 if answered[index] == wanted and _may_follow(operations, taken, index, in_time):
                     after, reply = state._take(operations[index].request)
                     is_useful = (
-                        all(each == reply for each in operations[index].replies)
+                        all(state._observe(each) == reply for each in operations[index].replies)
                         if wanted
                         else not after._equals(state)
                     )
                     prefix = (_with(taken, index), after)
-                    if is_useful and not _is_listed(prefix, seen):
+                    if is_useful and not _is_subsumed(prefix, seen, answered):
                         stack.append(prefix)
                         seen.append(prefix)
     return False
@@ -141,7 +150,7 @@ def _list_views(operations: History, pasts: tuple[Flags, ...], first: Any) -> li
         for index, operation in enumerate(operations):
             if _may_follow(operations, taken, index, False):
                 after, reply = state._take(operation.request)
-                if all(each == reply for each in operation.replies):
+                if all(state._observe(each) == reply for each in operation.replies):
                     explained = _with(explained, index)
                 prefix = (_with(taken, index), after)
                 is_next = pasts[index][index] and _includes(prefix[0], pasts[index])

@@ -293,6 +293,7 @@ class Resolver:
     def _int(self, marks: tuple[Any, ...], use: _Use) -> IntType:
         place = use.place
         bounds = [mark for mark in marks if isinstance(mark, Between)]
+        is_open = all(mark.low == mark.high for mark in bounds)  # the spec does not choose among ids
         if use.sampled and use.enumerated and not bounds:  # a node may store or send larger numbers
             smallest = self._constants[SMALLEST_INT]
             bounds = [
@@ -311,6 +312,8 @@ class Resolver:
                 )
             if NamesRequest() in marks and all(mark.low == mark.high for mark in bounds):
                 high += self._constants.get(EXTRA_IDS, 0)
+            if NamesRequest() in marks and is_open and self._meanings.needs_ids:
+                high = max(high, low + self._constants["requests"] - 1)
             return IntType(low, high, _bounds_text(bounds))
         if not use.bounded:
             return IntType(None, None)

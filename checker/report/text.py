@@ -164,8 +164,7 @@ def _build_tables(result: Result, width: int) -> list[RenderableType]:
         if properties:
             parts += [_build_property_table(properties, title, width), Text()]
     if result.states is not None:
-        parts.append(lines_of(_format_counts(result, result.states, width)))
-        parts += [Text(), _build_action_table(result)] if result.actions else []
+        parts += [lines_of(_format_counts(result, result.states, width)), Text(), _build_action_table(result)]
     return parts
 
 

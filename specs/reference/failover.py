@@ -223,6 +223,7 @@ class ReferenceFailover(System[ViewServer | Server]):
             for n, server in w.nodes.items()
             if isinstance(v, ViewServer) and isinstance(server, Server) and n == v.view.primary
             for reply in w.replies
+            if isinstance(reply, Count)
         )
 
     @sometimes

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from quorate import NodeId, System, SystemState, frozen, lemma
 
-from specs.reference.failover import Forward, Ping, ReferenceFailover, Server, Stored, View, ViewServer
+from specs.reference.failover import Count, Forward, Ping, ReferenceFailover, Server, Stored, View, ViewServer
 
 
 @dataclass(frozen=True)
@@ -73,7 +73,9 @@ class ReferenceFailoverProof(ReferenceFailover, System[ViewServer | Server, Hist
             s.count >= 0 and (s.pending is None or (s.view.primary == n and s.pending.value == s.count))
             for n, s in w.nodes.items()
             if isinstance(s, Server)
-        ) and all(r.value >= 0 and w.history.latest.primary is not None for r in w.replies)
+        ) and all(
+            r.value >= 0 and w.history.latest.primary is not None for r in w.replies if isinstance(r, Count)
+        )
 
     @lemma
     def forwards_come_from_a_primary(self, w: State) -> bool:
@@ -119,7 +121,7 @@ class ReferenceFailoverProof(ReferenceFailover, System[ViewServer | Server, Hist
 
     def covers(self, w: State, count: int) -> bool:
         """True if no higher count has been acknowledged, or can be by a message that was sent."""
-        return all(reply.value <= count for reply in w.replies) and all(
+        return all(reply.value <= count for reply in w.replies if isinstance(reply, Count)) and all(
             s.pending is None or s.count <= count
             for p in w.sent
             for n, s in w.nodes.items()

@@ -214,7 +214,12 @@ class MultiPaxos(System[Server]):
     @always
     def agreement(self, w: State) -> bool:
         """Clients are told of only one command for each slot."""
-        return all(a.slot != b.slot or a.command == b.command for a in w.replies for b in w.replies)
+        return all(
+            a.command == b.command
+            for a in w.replies
+            for b in w.replies
+            if isinstance(a, Chosen) and isinstance(b, Chosen) and a.slot == b.slot
+        )
 
     @always
     def learners_agree(self, w: State) -> bool:
@@ -223,7 +228,7 @@ class MultiPaxos(System[Server]):
             s.accepted[c.slot].command == c.command
             for c in w.replies
             for s in w.nodes.values()
-            if c.slot < s.chosen
+            if isinstance(c, Chosen) and c.slot < s.chosen
         )
 
     @sometimes

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from quorate import NodeId, System, SystemState, frozen, lemma
 
 from specs.reference.raft import (
+    Committed,
     AppendEntries,
     AppendReply,
     Entry,
@@ -319,7 +320,9 @@ class ReferenceRaftProof(ReferenceRaft, System[Server, History]):
     @lemma
     def replies_are_committed(self, w: State) -> bool:
         return all(
-            c.index > 0 and Led(c.entry.term, c.index - 1, c.entry) in w.history.committed for c in w.replies
+            c.index > 0 and Led(c.entry.term, c.index - 1, c.entry) in w.history.committed
+            for c in w.replies
+            if isinstance(c, Committed)
         )
 
     @lemma

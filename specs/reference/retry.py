@@ -140,4 +140,5 @@ class ReferenceRetry(System[Server | Client]):
             for server in w.nodes.values()
             if isinstance(server, Server)
             for reply in w.replies
+            if isinstance(reply, Placed)
         )

@@ -222,7 +222,7 @@ class ReferenceThreePhaseCommit(System[Site]):
             site.prepared == reply.transaction or reply.transaction in site.decisions
             for reply in w.replies
             for site in w.nodes.values()
-            if reply.commit
+            if isinstance(reply, Decision) and reply.commit
         )
 
     @final

@@ -339,5 +339,9 @@ class ReferenceThreePhaseCommitProof(ReferenceThreePhaseCommit, System[Site, His
                 for p in w.sent
                 if isinstance(p.message, Decision)
             )
-            and all(self.is_justified(w, reply.transaction, reply.commit) for reply in w.replies)
+            and all(
+                self.is_justified(w, reply.transaction, reply.commit)
+                for reply in w.replies
+                if isinstance(reply, Decision)
+            )
         )

@@ -173,7 +173,7 @@ class ReferenceTwoPhaseCommit(System[Coordinator | Participant]):
             p.prepared == reply.transaction or p.decisions.get(reply.transaction, False)
             for reply in w.replies
             for p in w.nodes.values()
-            if reply.commit and isinstance(p, Participant)
+            if isinstance(reply, Decision) and reply.commit and isinstance(p, Participant)
         )
 
     @final

@@ -251,7 +251,9 @@ class ReferenceZab(System[Server]):
             reply.index < s.delivered and s.history[reply.index] == reply.transaction
             for reply in w.replies
             for s in w.nodes.values()
-            if s.phase == "broadcast" and s.current_epoch >= reply.transaction.epoch
+            if isinstance(reply, Delivered)
+            and s.phase == "broadcast"
+            and s.current_epoch >= reply.transaction.epoch
         )
 
     @sometimes

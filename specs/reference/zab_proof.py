@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from quorate import NodeId, System, SystemState, frozen, lemma
 
 from specs.reference.zab import (
+    Delivered,
     Ack,
     AckEpoch,
     Commit,
@@ -375,7 +376,11 @@ class ReferenceZabProof(ReferenceZab, System[Server, History]):
         return all(
             d in w.history.issued and self.is_most({n for n in w.nodes if Stored(n, d) in w.history.stored})
             for d in w.history.decided
-        ) and all(Issued(r.transaction.epoch, r.index, r.transaction) in w.history.decided for r in w.replies)
+        ) and all(
+            Issued(r.transaction.epoch, r.index, r.transaction) in w.history.decided
+            for r in w.replies
+            if isinstance(r, Delivered)
+        )
 
     @lemma
     def decisions_are_final(self, w: State) -> bool:

@@ -6,6 +6,6 @@
 - `small_searches` spares a small instance its compilation.
 - `further_instances` continues the plan for `diff` and `prove`, beyond what a spec claims.
 - `cluster_stages`, `larger_searches` and `walk_stage` choose the instances of each stage.
-- `simulation`, `network_recheck` and `wide_walks` check them. `diff`, `mutate` and `prove` use these too.
+- `simulation`, `long_histories`, `network_recheck` and `wide_walks` check them. `diff`, `mutate` and `prove` use these too.
 - `recheck` collects their outcomes, and `background` starts a stage early, on another core.
 """

@@ -34,6 +34,9 @@ COMPILED_STEPS, FIRST_STEPS = 5_000, 800
 LONG_RUNS, LONG_BOUNDS, LONG_REQUESTS = 4, 600, 150
 """The number of runs that are long enough to pass a threshold, and how far their bounds and requests are raised."""
 
+HISTORY_STEPS, HISTORY_REQUESTS = 6_000, 24
+"""The budget of the runs that record a long history for a consistency model, and the requests of each."""
+
 FEWER_NODES_STEPS = 500, 4_000
 """The least and the most that each smaller size gets to show a violation that has been found with more nodes."""
 

@@ -19,6 +19,7 @@ from checker.checking.plan.larger_instances import (
     without_in_flight,
 )
 from checker.checking.plan.lifted_bounds import clamp, guess_bounds
+from checker.checking.plan.long_histories import LongHistories
 from checker.checking.plan.recheck import Check, Recheck
 from checker.checking.plan.simulated_bounds import LIMITS
 from checker.checking.plan.simulated_instances import drop_bounds, find_size_constant, list_settings
@@ -90,13 +91,18 @@ def _simulate(check: Check, names: Sequence[str], free: Free, steps: int) -> Sim
     with tracer.monitoring():
         if (violation := simulation.run(steps)) is None:
             simulation.repeat_novel_runs(lambda: not tracer.unrun or check.must_stop())
+    diagnostics: list[Diagnostic] = []
+    if violation is None and not check.must_stop():
+        histories = LongHistories(check.model, names, {}, options, free)
+        violation = histories.run(steps * budgets.HISTORY_STEPS // budgets.STEPS)
+        diagnostics = histories.list_diagnostics()
     if violation is None and not check.must_stop():
         violation = simulation.run_long()  # so few runs do not cover a line
     return Simulated(
         violation,
         simulation.list_attempts(),
         simulation.list_goal_results(),
-        simulation.list_diagnostics(),
+        [*simulation.list_diagnostics(), *(x for x in diagnostics if not isinstance(x.code, NoteCode))],
         simulation.lifted,
         tracer.unrun,
         check.must_stop(),

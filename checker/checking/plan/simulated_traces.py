@@ -22,7 +22,7 @@ from checker.engine.search.options import CheckOptions
 from checker.engine.simulation.cluster import RAISES, SimulatedModel, Trace, Violated
 from checker.engine.simulation.ending import FAIR, SCHEDULES
 from checker.engine.simulation.progress import Progress, Stall
-from checker.engine.simulation.shortening import mark_losses, repeat, reproduce, shorten
+from checker.engine.simulation.shortening import mark_losses, repeat, replace_requests, reproduce, shorten
 from checker.frontend.declared import Action, Declaration
 from checker.frontend.reader import declare_written
 from checker.lang.errors import CallError, SpecError, counted
@@ -68,6 +68,8 @@ class Reporter:
     free: Collection[str]
     options: CheckOptions
     shortens: bool = True
+    renumber: Callable[[Any, int], Any] | None = None
+    """Gives a request the id and the values of its position in a shortened trace, which then needs lower constants."""
 
     def _shorten(
         self, instance: SimulatedModel, trace: Trace, attempt: Callable[[Trace, Trace], Trace | None]
@@ -83,6 +85,8 @@ class Reporter:
         if trace is None:
             raise Unconfirmed("It depends on when a message is lost.")
         trace = confine(self._shorten, focused, trace, attempt)
+        if self.renumber is not None:
+            trace = confine(attempt, (), confine(replace_requests, focused, trace, self.renumber)) or trace
         trace = confine(attempt, (), mark_losses(focused, trace)) or trace
         model, trace = fit_constants(
             focused, trace, self.least, lambda each: reproduce(each, name, (), trace)

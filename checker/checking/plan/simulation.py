@@ -85,7 +85,7 @@ def can_simulate(model: object) -> bool:
 
 
 @define
-class _Subject:
+class Subject:
     """A setting, its share of the budget, and its runs with lifted bounds. It gets no more once it `is_done`."""
 
     setting: Setting
@@ -129,10 +129,17 @@ class Simulation:
         }
         self._bounds = Bounds(model, uses)
         settings = list_settings(model, list_declared(model, free), uses, self._free)
-        self._settings = add_second_string(settings, model, self._free) if can_simulate(model) else []
-        self._subjects: list[_Subject] = []
+        self._settings = self._choose_settings(settings) if can_simulate(model) else []
+        self._subjects: list[Subject] = []
         self._has_any_crashes, self._in_place = "crashes" in self._free, False
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
+
+    def _choose_settings(self, settings: list[Setting]) -> list[Setting]:
+        return add_second_string(settings, self._model, self._free)
+
+    def _count_requests(self, limit: int) -> int:
+        monitors = list_consistency_models(type(self._model)).values()
+        return min([limit, *(each.max_simulated for each in monitors)])
 
     def run(self, steps: int = STEPS, *, ignores_errors: bool = False) -> Result | None:
         """Spend the budget, or return the first counterexample. Raises SpecError and OutOfBudget."""
@@ -208,7 +215,7 @@ class Simulation:
             raise outcome
         return outcome
 
-    def _compile_if_worthwhile(self, subject: _Subject, steps: float) -> None:
+    def _compile_if_worthwhile(self, subject: Subject, steps: float) -> None:
         """The first runs in CPython find the shallow mistakes, and show which values the guessed types need."""
         if steps >= COMPILED_STEPS and subject.runs.cost >= FIRST_STEPS and self._options.engine != "python":
             subject.runs.compile(steps)
@@ -219,7 +226,7 @@ class Simulation:
             with suppress(TooManyValues):
                 each.runs.instance.declaration.guard.call(each.runs.repeat_novel_runs, is_done)
 
-    def _reduce_nodes(self, finder: _Subject, result: Result) -> Result:
+    def _reduce_nodes(self, finder: Subject, result: Result) -> Result:
         """Give each smaller size twice the runs that a violation has needed, since a trace with fewer nodes is easier to read."""
         steps = min(max(2 * finder.runs.cost, FEWER_NODES_STEPS[0]), FEWER_NODES_STEPS[1])
         smaller = (x for x in self._subjects if x.setting.nodes < finder.setting.nodes and x.setting.is_meant)
@@ -256,7 +263,7 @@ class Simulation:
             with suppress(TooManyValues), around():
                 self._take(subject, is_suspect=False)
 
-    def _rotate(self, steps: int, is_done: Callable[[], bool]) -> Iterator[_Subject]:
+    def _rotate(self, steps: int, is_done: Callable[[], bool]) -> Iterator[Subject]:
         if not is_done():
             self._start()
         while (
@@ -337,7 +344,7 @@ class Simulation:
         sizes = Counter(setting.nodes for setting in self._settings if not setting.numbers)
         weights = IN_PLACE_WEIGHTS if self._in_place else WEIGHTS
         self._subjects = [
-            _Subject(
+            Subject(
                 setting,
                 NUMBERS_WEIGHT if setting.numbers else weights.get(setting.nodes, 1) / sizes[setting.nodes],
                 *prepared,
@@ -346,7 +353,7 @@ class Simulation:
             if (prepared := self._prepare(setting, LIMITS))
         ]
 
-    def _restart(self, subject: _Subject, limits: Limits) -> None:
+    def _restart(self, subject: Subject, limits: Limits) -> None:
         if prepared := self._prepare(subject.setting, limits):
             subject.runs, subject.limits = prepared
         else:
@@ -356,9 +363,7 @@ class Simulation:
         """Return runs with the first of the limits that the model accepts, and the limits from there on."""
         base: Any = raise_bounds(self._model, (*setting.constants, *setting.numbers))
         for index, (state, requests) in enumerate(() if base is None else limits):
-            monitors = list_consistency_models(type(base)).values()
-            most = min([requests, *(each.max_simulated for each in monitors)])
-            constants = lift(base, self._bounds.uses, state, most)
+            constants = lift(base, self._bounds.uses, state, self._count_requests(requests))
             if base.crashes and base.restarts and self._has_any_crashes:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):
@@ -366,7 +371,7 @@ class Simulation:
                 return self._create_runs(model, {} if setting.numbers else self._goals), limits[index:]
         return None
 
-    def _create_runs(self, model: Any, goals: Mapping[str, Goal]) -> Runs:
+    def _create_runs(self, model: Any, goals: Mapping[str, Goal], commands: Sequence[Any] = ()) -> Runs:
         instance = self._instantiate(model)
         duplicating = not (model.fifo or model.duplicating) and raise_bounds(model, (("duplicating", True),))
         claimed = filter(self._is_claimed, instance.declaration.lemmas)
@@ -382,6 +387,8 @@ class Simulation:
             with suppress(SpecError, CallError):
                 instance.spare_commands = self._instantiate(richer).list_commands()
         other = self._instantiate(duplicating) if duplicating else instance
+        for each in (instance, other) if commands else ():
+            each.limit_commands(commands)
         return Runs(instance, other, goals, lemmas, in_place=self._in_place)
 
     def _instantiate(self, model: Model[Any], without: Collection[str] = ()) -> SimulatedModel:
@@ -398,7 +405,7 @@ class Simulation:
         if self._meter.seconds_left() == 0:
             raise OutOfBudget(INTERRUPTED)
 
-    def _run_once(self, subject: _Subject, *, is_suspect: bool) -> Result | None:
+    def _run_once(self, subject: Subject, *, is_suspect: bool) -> Result | None:
         try:
             finding = self._take(subject, is_suspect=is_suspect)
         except TooManyValues:
@@ -406,7 +413,7 @@ class Simulation:
             return None
         return None if finding is None else self._examine(subject, finding)
 
-    def _take(self, subject: _Subject, *, is_suspect: bool) -> Violated | Stalled | None:
+    def _take(self, subject: Subject, *, is_suspect: bool) -> Violated | Stalled | None:
         """Take a run, and return its finding unless a bound has caused that."""
         runs, seed = subject.runs, f"{self._options.seed or 0} {self._settings.index(subject.setting)}"
         confine = runs.instance.declaration.guard.call
@@ -437,7 +444,7 @@ class Simulation:
         )
         return type_arguments(next(owners, cls), Cluster) == type_arguments(cls, Cluster)
 
-    def _examine(self, subject: _Subject, outcome: Violated | Stalled) -> Result | None:
+    def _examine(self, subject: Subject, outcome: Violated | Stalled) -> Result | None:
         """Return a counterexample that counts. Say why any other does not, and keep it from being found again."""
         setting, reporter = subject.setting, self._start_report(subject)
         name = outcome.name if isinstance(outcome, Violated) else outcome.progress.unmet
@@ -476,14 +483,14 @@ class Simulation:
     def _get_declared(self, setting: Setting) -> dict[str, Any]:
         return constants_of(self._model) | dict(setting.constants)
 
-    def _start_report(self, subject: _Subject) -> Reporter:
+    def _start_report(self, subject: Subject) -> Reporter:
         declared = self._get_declared(subject.setting)
         least = {
             name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *self._bounds.uses)
         }
         return Reporter(self._model, subject.runs.instance, least, self._free, self._options, self._shortens)
 
-    def _warn_of_broken_proof(self, subject: _Subject) -> None:
+    def _warn_of_broken_proof(self, subject: Subject) -> None:
         broken, instance = subject.runs.broken, subject.runs.instance
         assert broken is not None
         reporter = evolve(

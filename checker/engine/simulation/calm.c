@@ -213,6 +213,52 @@ static void play_succession(Run *r, const Options *options)
     }
 }
 
+/* -- an isolation -- */
+
+enum { MAX_BURST = 4 };    /* requests that a node gets in a row */
+
+/* Gives the driver some requests, and timeouts while it accepts none. */
+static void serve(Run *r)
+{
+    for (int requests = 1 + below(r, MAX_BURST), timeouts = TIMEOUTS; requests && timeouts;) {
+        if (ask(r, NODES_REQUEST, r->driver, 0)) requests--, collect(r);
+        else timeouts--, fire_timers(r, r->driver);
+        settle(r);
+    }
+}
+
+/* A node that is cut off gets requests, and after each some of the messages that were late before it was cut off. */
+static void serve_isolated(Run *r, int node, int since)
+{
+    for (int left = 1 + below(r, MAX_BURST); left; left--) {
+        ask(r, NODES_REQUEST, node, 0);
+        for (int i = r->held.length - 1; i >= 0; i--) {
+            if (i >= r->held.length || r->held.item[i].to != node || r->held.item[i].serial > since) continue;
+            if (chance(r, 0.5)) deliver(r, pop(&r->held, i), false);
+        }
+        collect(r);
+        settle(r);
+    }
+}
+
+static void play_isolation(Run *r, const Options *options)
+{
+    int size = r->traits.size, nodes[MAX_NODES];
+    r->driver = below(r, size);
+    collect(r);
+    for (int reigns = options->turns[below(r, options->turn_count)]; reigns && size > 1; reigns--) {
+        int former = r->driver, since = 0;
+        r->group = all_nodes(r);
+        serve(r);
+        for (int i = 0; i < r->held.length; i++) since = greatest(since, r->held.item[i].serial);
+        int count = list_members(all_nodes(r) & ~only(former), nodes);
+        shuffle(r, nodes, count);
+        r->driver = nodes[0], r->group = as_set(nodes, least(count, size / 2 + 1));
+        serve(r);
+        serve_isolated(r, former, since);
+    }
+}
+
 /* -- entry points -- */
 
 static void begin_run(Run *r, const Rates *rates)
@@ -228,6 +274,7 @@ static void play(Run *r, const Options *options)
     case SCHEDULER_CALM: play_calm(r, options); break;
     case SCHEDULER_SPLIT: play_split(r, options->driver, options->sender); break;
     case SCHEDULER_SUCCESSION: play_succession(r, options); break;
+    case SCHEDULER_ISOLATION: play_isolation(r, options); break;
     }
 }
 

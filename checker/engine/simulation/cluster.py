@@ -176,6 +176,10 @@ class SimulatedModel:
         is_fixed = REQUEST in self.known and self.actions[REQUEST].parameters[1].over_type
         return self.list_values(self.actions[REQUEST], 1, None, ()) if is_fixed else ()
 
+    def limit_commands(self, commands: Sequence[Any]) -> None:
+        """Let clients send only these commands."""
+        self._domains[id(self.actions[REQUEST].parameters[1])] = list(commands)
+
     def is_own(self, action: str) -> bool:
         """True if the spec defines or overrides an action."""
         return self._functions[action] is not self._environment.get(action)

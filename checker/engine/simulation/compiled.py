@@ -33,12 +33,14 @@ from checker.engine.native.layout.shapes import WORD
 from checker.engine.simulation import compiled_steps, library
 from checker.engine.simulation.cluster import CRASH, REQUEST, RESTART, SimulatedModel, Taken, list_in_flight
 from checker.engine.simulation.in_place import Watch
+from checker.engine.simulation.network import FEW_REQUESTS
 from checker.frontend.declared import Declaration
 from checker.frontend.reader import declare_written
 from checker.lang.cluster import Cluster
 from checker.lang.consistency import DECLARED
 from checker.lang.freezing import freeze, thaw
 from checker.lang.guesses import Guesses
+from checker.lang.plain import field_names
 from checker.lang.source import at_function
 from checker.lang.system_cluster import LOSE_DISK, TICK
 from checker.lang.thawed import seal
@@ -58,6 +60,8 @@ def declare_widely(instance: SimulatedModel, guesses: Guesses, values: Iterable[
     for value in (*values, *instance.list_commands(), *(start.world for start in instance.starts)):
         guesses.observe(value, guesses.unnamed, given=True)
     guesses.saturate()
+    sent = {x for command in instance.list_commands() for x in _list_strings(command)}
+    guesses.rewrite_strings = lambda seen: seen | sent if seen & sent else seen  # any may get where one has
     model: Any = instance.declaration.model
     return declare_written(evolve(model, fifo=False, max_in_flight=1), guesses)
 
@@ -133,6 +137,8 @@ class _Source:
         self._groups = {name: [*map(self._compile_property, group)] for name, group in groups.items()}
         program = self._build_program()
         self._layouts = Layouts(program, [*self._widen_monitors(program)])
+        if watch.records and instance.model.requests > FEW_REQUESTS:
+            self._fit_history(program, instance.model.requests)
         self._unit = Unit(program, self._layouts, notes_branches=True)
         self.codec = Codec(self._layouts, self.packet) if "LIST_PACKETS" in self._calls else None
 
@@ -186,6 +192,15 @@ class _Source:
             for kind in (node.type for node in iter_subexpressions(function.body)):
                 if isinstance(kind, SeqType) and isinstance(kind.item, TupleType) and kind.limit is None:
                     yield SeqType(kind.item, MAX_ORDERS)
+
+    def _fit_history(self, program: Program, requests: int) -> None:
+        """Each operation has room for all replies, so the usual margins would make a long history most of the state."""
+        fix = self._layouts.limits.fix
+        fix(self._fields["operations"], requests + 1)
+        fix(self._fields["replies"], requests + 1)
+        fix(SeqType(BOOL, None), requests + 1)
+        for orders in self._widen_monitors(program):
+            fix(orders, 4 * requests)
 
     def format(self, starts: Sequence[Taken], commands: Sequence[Any]) -> str:
         """Return the translation unit."""
@@ -265,6 +280,11 @@ class _Source:
     def _format_values(self, kind: FiniteType, values: Iterable[Any]) -> str:
         literals = (self._layouts.literal(kind, freeze(kind, value)) for value in values)
         return f"{{\n{''.join(f'    {each},\n' for each in literals)}}}"
+
+
+def _list_strings(command: Any) -> list[str]:
+    values = (getattr(command, name) for name in field_names(type(command)))
+    return [value for value in values if type(value) is str]
 
 
 def _is_consistency_model(function: Callable[..., Any]) -> bool:

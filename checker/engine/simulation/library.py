@@ -36,7 +36,7 @@ class _Numbered(IntEnum):
 class Scheduler(_Numbered):
     """See the functions of `scheduler` that draw a run."""
 
-    PARTITIONS, CALM, SPLIT, SUCCESSION = auto(), auto(), auto(), auto()
+    PARTITIONS, CALM, SPLIT, SUCCESSION, ISOLATION = auto(), auto(), auto(), auto(), auto()
 
 
 class NodesCall(_Numbered):

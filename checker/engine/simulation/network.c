@@ -84,7 +84,8 @@ static void check(Network *n, bool is_last)
 {
     if (!is_last && (!n->is_unchecked || ++n->checks % n->setup.check_period)) return;
     n->is_unchecked = false;
-    int outcome = ask_steps(n, STEP_CHECK, is_last, n->is_eager);
+    bool is_short = n->setup.check_period == 1;    /* a long history is checked once, at its end */
+    int outcome = ask_steps(n, STEP_CHECK, is_last, n->is_eager && is_short);
     if (outcome >= OUTCOME_CUT) stop(n, outcome);
 }
 

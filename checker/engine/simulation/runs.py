@@ -20,7 +20,7 @@ from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Sim
 from checker.engine.simulation.compilation import Compilation
 from checker.engine.simulation.in_place import InPlaceSteps, Watch
 from checker.engine.simulation.library import Outcome, find_schedulers
-from checker.engine.simulation.network import Network, Suspect
+from checker.engine.simulation.network import FEW_REQUESTS, Network, Suspect
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
 from checker.engine.simulation.scheduler import (
     CROWD,
@@ -32,6 +32,7 @@ from checker.engine.simulation.scheduler import (
     Run,
     Style,
     draw_calm,
+    draw_isolation,
     draw_partitions,
     draw_succession,
 )
@@ -66,6 +67,9 @@ MANY_NODES = (None, RATES, RELAY, *[DUEL] * 8)
 
 CLIENTS, CLIENT_RUNS = (RATES, SCATTER, SCATTER), 0.6
 """The styles of this share of the runs if the model declares a consistency model."""
+
+ISOLATION_RUNS = 0.5
+"""The share of the runs with a long history that cut off the node which has just served clients."""
 
 HAUNTED_RUNS = 0.3
 """The share of those that offer old messages and allow duplicates. With many nodes, all duels do."""
@@ -198,6 +202,8 @@ class Runs:
         is_succession = bool(model.requests) and self._succession_cost < SUCCESSION_SHARE * before
         if is_succession:
             run, is_haunted = draw_succession(random), model.nodes > 3
+        elif self._watch.records and model.requests > FEW_REQUESTS and random.random() < ISOLATION_RUNS:
+            run, is_haunted = draw_isolation(random), False
         else:
             run, is_haunted = _draw_run(random, has_many=model.nodes > 3, has_clients=self._watch.records)
         instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance

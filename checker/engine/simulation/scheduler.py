@@ -270,6 +270,15 @@ def draw_succession(random: Random) -> Run:
     return Run(Scheduler.SUCCESSION, {"shuffle": random.choice(MIXES["shuffle"])}, REIGNS)
 
 
+def draw_isolation(random: Random) -> Run:
+    """Return a test for stale reads: a node serves clients, is cut off while a majority serves others, and is asked again.
+
+    It then hears only what was late before the partition, so it has every reason to believe that nothing has changed.
+    """
+    rates = {"shuffle": random.choice(MIXES["shuffle"]), "hold": random.choice(FAULTS["hold"])}
+    return Run(Scheduler.ISOLATION, rates, REIGNS)
+
+
 def _list_calls(nodes: Nodes, random: Random) -> tuple[Any, ...]:
     """Return the functions of `NodesCall`, which know a message, a type and a timer by its number."""
     messages: list[Any] = [None]

@@ -2,8 +2,9 @@
 
 from collections import Counter
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
-from itertools import pairwise
+from itertools import count, pairwise
 from typing import Any, NamedTuple
 
 from checker.engine.search.behaviour import list_runs, without_numbers
@@ -101,6 +102,24 @@ def reproduce(instance: SimulatedModel, name: str, prefix: Trace, steps: Trace) 
     except Violated as violation:
         return violation.trace if violation.name == name else None
     return None
+
+
+def replace_requests(instance: SimulatedModel, trace: Trace, replace: Callable[[Any, int], Any]) -> Trace:
+    """Return steps in which each command is replaced, given its position, and each message is the one that takes its place."""
+    steps, taken, packets, positions = [trace[0]], [trace[0]], dict[Any, Any](), count()
+    for step in trace[1:]:
+        arguments = step.arguments
+        if step.action == REQUEST:
+            arguments = arguments[0], replace(arguments[1], next(positions))
+        elif step.action in (DELIVER, COPY):
+            arguments = (packets.get(arguments[0], arguments[0]),)
+        steps.append(step._replace(arguments=arguments))
+        with suppress(Violated):
+            taken = repeat(instance, taken, steps[-1:])
+        packets |= {
+            old: new for (_, old), (_, new) in zip(list_sends(step), list_sends(taken[-1]), strict=False)
+        }
+    return steps
 
 
 def drop_duplicates(duplicating: SimulatedModel, real: SimulatedModel, violation: Violated) -> Trace | None:

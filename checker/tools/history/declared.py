@@ -52,7 +52,10 @@ class _Declared(SequentialObject):
                 state, reply = self._states[number]._take(operation.value)
                 self._steps[number, request] = self._number(state), reply
             after, reply = self._steps[number, request]
-            return after if (reply == operation.result if operation.known else after != number) else NO
+            observe = self._states[number]._observe
+            return (
+                after if (reply == observe(operation.result) if operation.known else after != number) else NO
+            )
 
         return OperationStep(apply, pure=self._is_greedy)
 

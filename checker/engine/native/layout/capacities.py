@@ -71,6 +71,7 @@ class Capacities:
         self._shapes = shapes
         self._declared: dict[FiniteType, int] = {}
         self._literal_sizes: dict[FiniteType, int] = {}
+        self._fixed: dict[FiniteType, int] = {}
         self._constructed: set[FiniteType] = set()
         self._accumulated: set[FiniteType] = set()
         self._largest_sort = 1
@@ -88,11 +89,17 @@ class Capacities:
                         self._literal_sizes, node.type, size if size <= MAX_CONSTANT_CAPACITY else 0
                     )
 
+    def fix(self, type_: FiniteType, capacity: int) -> None:
+        """Choose the capacity of a type before any code uses it. A larger value escapes."""
+        self._fixed[self._shapes.shape(type_)] = capacity
+
     def capacity(self, type_: Collection) -> int:
         """Return the number of items that fit in the C struct of a collection type."""
         shape = self._shapes.shape(type_)
         limit = self._declared.get(shape)
-        if limit is None:
+        if shape in self._fixed:
+            capacity = self._fixed[shape]
+        elif limit is None:
             capacity = max(
                 DEFAULT_CAPACITY[type(type_)], CAPACITY_PER_SORT_MEMBER[type(type_)] * self._largest_sort
             )
