@@ -43,7 +43,7 @@ def violation_lines(
     prop: PropertyResult, width: int, *, verbose: bool = False, mark: tuple[int, str] | None = None
 ) -> list[Line]:
     """Format a violation: its trace, its reason and its hints. `mark` is a note for one step number."""
-    heading = [] if prop.trace is None else trace_lines(prop.trace, width, verbose=verbose, mark=mark)
+    heading = trace_lines(prop.trace, width, verbose=verbose, mark=mark, condense=True) if prop.trace else []
     reason = reason_lines(prop, width)
     if verbose:
         size = "" if prop.trace is None else f": {prop.trace.kind} {size_of(prop.trace)}"
@@ -97,10 +97,12 @@ def trace_lines(
     *,
     verbose: bool = False,
     mark: tuple[int, str] | None = None,
+    condense: bool = False,
 ) -> list[Line]:
     """Format a trace, with about one line for each step. `start` is the label of the first state.
 
     `verbose` adds that state, which is otherwise shown only if the reader cannot know it, and the details of each step.
+    Otherwise `condense` shortens a long trace, which suits only commands that have the option `--verbose`.
     """
     lines: list[Line] = []
     first = trace.steps[0].visible
@@ -120,7 +122,7 @@ def trace_lines(
         )
         values = (f"{name} = {show(value)}" for name, value in entries if value not in ((), frozenset()))
         lines += wrapped(f"initially {', '.join(values)}", width)
-    lines += draw(trace, width, verbose=verbose, mark=mark)
+    lines += draw(trace, width, verbose=verbose, mark=mark, condense=condense and not verbose)
     if trace.undrawn:
         lines += wrapped(f"note: the diagram is incomplete because {trace.undrawn}", width, 0, "yellow")
     if trace.loop is not None and trace.kind == "counterexample":

@@ -6,11 +6,12 @@
 
 Processes get a column each, and nodes a lane, with messages as arrows. If that makes too many rows wrap, each label
 begins with the name of its process or node instead. Labels and values wrap, and are never truncated.
+In a long trace of nodes, labels and changes share the whole width, so that most steps take one or two lines.
 """
 
 from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Sequence
-from itertools import accumulate, groupby, zip_longest
+from itertools import accumulate, chain, groupby, zip_longest
 from math import ceil, inf
 
 from attrs import evolve, frozen
@@ -19,10 +20,12 @@ from checker.frontend.display.changes import changes
 from checker.frontend.display.show import show
 from checker.lang.node_class import list_countdowns
 from checker.lang.system_cluster import TICK
+from checker.lang.values import Map
 from checker.lang.world import World, list_repeated_replies
 from checker.report.lane_states import format_state, tabulate_states
+from checker.report.long_trace import abbreviate, ending_lines, name_records
 from checker.report.story import draw_stories
-from checker.report.trace import Line, format_action, format_changes, line, wrapped
+from checker.report.trace import Line, format_action, format_changes, line, list_parts, wrapped
 from checker.result.trace import Step, Trace
 
 GAP, MIN_LANE, MIN_COLUMN = 2, 4, 16
@@ -32,6 +35,9 @@ MAX_LOCALS = 30
 
 MAX_WRAPPING = 1.7
 """Columns or lanes are drawn if they need at most this multiple of the rows that a plain list does."""
+
+MAX_LINES, LABEL_WIDTH = 20, 32
+"""A trace of nodes that needs more than `MAX_LINES` is condensed, and pads its labels to `LABEL_WIDTH`."""
 
 _COUNTERPARTS = {"stutter": "stutters", "initial": "an initial state", "state": "a state"}
 
@@ -66,9 +72,14 @@ class _Frame:
 
 
 def draw(
-    trace: Trace, width: int = 100, *, verbose: bool = False, mark: tuple[int, str] | None = None
+    trace: Trace,
+    width: int = 100,
+    *,
+    verbose: bool = False,
+    mark: tuple[int, str] | None = None,
+    condense: bool = False,
 ) -> list[Line]:
-    """Return the table. `mark` is a note for one step number, and `verbose` adds the details of each step."""
+    """Return the table. `mark` is a note for one step, `verbose` adds details, and `condense` shortens a long trace."""
     rows = [_describe(trace, number, verbose=verbose) for number in range(1, len(trace.steps))]
     title = "changes" if any(row.changes for row in rows) else ""
     if not title and any(step.lanes for step in trace.steps):  # as for real nodes, and in exercises
@@ -78,16 +89,26 @@ def draw(
         rows = [evolve(row, changes=((texts[row.number], ""),)) for row in rows]
     if not verbose and trace.beside is None:
         marked = {trace.loop, trace.decisive.step if trace.decisive else None, len(rows)}
+        marked |= {trace.faults_stop, trace.repeats_from}
         if mark:
             marked.add(mark[0])
         rows = _fold(rows, marked | {number for number, step in enumerate(trace.steps) if step.story})
         rows = _fold_ticks(trace, rows, marked)
     table = _lay_out(trace, rows, width, title) if rows else {}
+    ending: list[Line] = []
+    if condense and sum(map(len, table.values())) > MAX_LINES and isinstance(trace.steps[-1].visible, World):
+        names = name_records(trace)
+        table = _lay_out_densely(trace, rows, names, width)
+        ending = ending_lines(trace.steps[-1].visible, names, chain(*table.values()), width)
     lines, indent = table.pop(-1, []), max((len(row.numbers) for row in rows), default=1) + GAP
     stories = draw_stories(trace, width, indent + GAP, verbose=verbose)
     for number in range(len(trace.steps)):
         lines += table.get(number, [])
         markers = [loop_marker(trace, number), decisive_marker(trace, number)]
+        if number == trace.faults_stop:
+            markers.append("no faults from here on")
+        if number == trace.repeats_from:
+            markers.append("the loop begins: the steps below repeat")
         if mark and mark[0] == number:
             if number in table and len(lines[-1].text) + GAP + len(mark[1]) <= width:
                 lines[-1] = Line((*lines[-1].pieces, (" " * GAP + mark[1], "bold yellow")))
@@ -99,7 +120,7 @@ def draw(
         lines += _counterpart_lines(trace, number, width, indent + GAP, verbose=verbose)
         for marker in filter(None, markers):
             lines += wrapped(f"── {marker}", width, indent, "bold yellow", hang=3)
-    return lines
+    return lines + ending
 
 
 # -- contents --
@@ -161,6 +182,15 @@ def _describe(trace: Trace, number: int, *, verbose: bool) -> _Row:
     place = step.statements[0].place if step.statements else ""
     word = "starts" if step_label(number, step) == "starts" else "resumes"
     return _Row(number, actor, label or word, tuple(cells), place, str(number), not label and not cells)
+
+
+def _merge_entries(step: Step, texts: list[str]) -> list[str]:
+    """Show a dict of the acting node as a whole, if that is shorter than the changes of its entries."""
+    for field, value in list_parts(step.event and step.visible.nodes.get(step.event.at, None)):
+        entries = [text for text in texts if text.startswith(f"{field}[")]
+        if isinstance(value, Map) and len(whole := f"{field} = {show(value)}") < len(", ".join(entries)):
+            texts = [*dict.fromkeys(whole if text in entries else text for text in texts)]
+    return texts
 
 
 def _fold(rows: Sequence[_Row], marked: Container[int | None]) -> list[_Row]:
@@ -258,7 +288,7 @@ def _lay_out(trace: Trace, rows: Sequence[_Row], width: int, title: str) -> dict
         first, *rest = wrapped(row.label, limit, hang=1) or [line()]
         below = frame.below or " " * len(start)
         labels = [start + first.text, *(below + each.text for each in rest)]
-        for label, right in zip_longest(labels, _pack(row, room - split - GAP)):
+        for label, right in zip_longest(labels, _pack(row.changes, row.place, room - split - GAP)):
             text, places = right or ("", [])
             body = f"{label or below:<{split}}{' ' * GAP}{text}".rstrip()
             cells.append((row, body, _join_places(places, row, file)))
@@ -271,6 +301,41 @@ def _lay_out(trace: Trace, rows: Sequence[_Row], width: int, title: str) -> dict
         pieces = (gutter, "dim"), (f"{body:<{end}}{' ' * GAP}" if place else body, ""), (place, "dim")
         table.setdefault(row.number, []).append(Line(pieces))
     return table
+
+
+def _lay_out_densely(
+    trace: Trace, rows: Sequence[_Row], names: dict[str, str], width: int
+) -> dict[int, list[Line]]:
+    """Like `_lay_out`, but each label may take the whole width, and a step shows only one source line."""
+    files = Counter(_file_of(place) for row in rows for place in row.places)
+    file = max(files, key=files.__getitem__, default="")
+    frame, digits = next(_list_frames(trace, rows, width)), max(len(row.numbers) for row in rows) + GAP
+    table = {-1: [line(f"{' ' * digits}{frame.header}  ".ljust(width - len(file)) + file, "dim")]}
+    for row, start in zip(rows, frame.starts, strict=True):
+        # A line of the rarer file is usually the one that a subclass has changed.
+        places = filter(None, reversed([row.place, *(place for _, place in row.changes)]))
+        place = min(places, key=lambda each: files[_file_of(each)], default="")
+        place = place.removeprefix(file) if _file_of(place) == file else place
+        room = max(width - digits - len(start), 2 * MIN_COLUMN)
+        texts = _merge_entries(trace.steps[row.number], [text for text, _ in row.changes])
+        label, *texts = (abbreviate(text, names) for text in (row.label, *texts))
+        first, *rest = _flow(label, texts, max(room - len(place) - GAP, MIN_COLUMN), room)
+        gutter, source = f"{row.numbers}  ".rjust(digits), f"  {place}".rjust(room - len(first)).rstrip()
+        table[row.number] = [Line(((gutter, "dim"), (start + first, ""), (source, "dim")))]
+        table[row.number] += [line(" " * digits + frame.below.ljust(len(start)) + text) for text in rest]
+    return table
+
+
+def _flow(label: str, texts: list[str], label_width: int, width: int) -> list[str]:
+    """Return the fewest lines for a label and its changes, with as few changes beside the label as that allows."""
+    *above, last = (each.text for each in wrapped(label, label_width, hang=1))
+    options = []
+    for count in range(len(texts) + 1):
+        beside = f"{last:<{LABEL_WIDTH}}  {', '.join(texts[:count])}".rstrip()
+        if not count or len(beside) <= (width if above else label_width):
+            below = _pack([(text, "") for text in texts[count:]], "", width - GAP)
+            options.append([*above, beside, *(" " * GAP + text for text, _ in below if text)])
+    return min(options, key=len)
 
 
 def _list_frames(trace: Trace, rows: Sequence[_Row], room: int) -> Iterator[_Frame]:
@@ -348,18 +413,18 @@ def _count_lines(lengths: Sequence[int], width: int, gap: int) -> int:
     return lines
 
 
-def _pack(row: _Row, width: int) -> list[tuple[str, list[str]]]:
-    """Fill lines with the changes of a step. Each line comes with the places of its statements."""
+def _pack(cells: Sequence[tuple[str, str]], default: str, width: int) -> list[tuple[str, list[str]]]:
+    """Fill lines with the changes of a step. Each comes with the places of its statements, or else the `default`."""
     packed: list[tuple[str, list[str]]] = []
-    for text, place in row.changes:
+    for text, place in cells:
         files = {_file_of(each) for each in (place, *(packed[-1][1] if packed else ())) if each}
         if packed and len(packed[-1][0]) + len(text) + 2 <= width and len(files) <= 1:
             packed[-1] = f"{packed[-1][0]}, {text}", [*packed[-1][1], place]
         else:
             first, *rest = wrapped(text, max(width, MIN_COLUMN)) or [line()]
             packed += [(first.text, [place]), *((each.text, []) for each in rest)]
-    if not any(place for _, place in row.changes):
-        packed[:1] = [(packed[0][0] if packed else "", [row.place])]
+    if not any(place for _, place in cells):
+        packed[:1] = [(packed[0][0] if packed else "", [default])]
     return packed
 
 

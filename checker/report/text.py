@@ -325,7 +325,7 @@ def label_lines(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
 
 def _format_witness(prop: PropertyResult, trace: Trace, width: int, *, verbose: bool) -> list[Line]:
     title = f"{prop.name} is reached at depth {len(trace.steps)}"
-    return [line(), line(title, "bold"), *trace_lines(trace, width, verbose=verbose)]
+    return [line(), line(title, "bold"), *trace_lines(trace, width, verbose=verbose, condense=True)]
 
 
 # -- specs --

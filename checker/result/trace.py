@@ -131,6 +131,10 @@ class Trace(InNotebook):
     has_chosen_start: bool = False
     shows_timers: bool = False
     """True if the timers that a node sets and cancels are drawn among its changes, even in a short report."""
+    faults_stop: int | None = None
+    """For a violated goal, the index of the state from which there are no faults."""
+    repeats_from: int | None = None
+    """For a violated goal, the index of the state from which the steps repeat. Unlike in a lasso, numbers may grow."""
 
     def __str__(self) -> str:
         steps = len(self.steps) - 1
