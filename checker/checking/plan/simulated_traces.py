@@ -169,11 +169,13 @@ class Reporter:
                 f"there are no faults {start}, and {', '.join(map(str, stall.connected))} stay connected, but {reason}",
                 f"none of {len(SCHEDULES)} schedules of timers reaches the goal, also with ten times the bounds",
             ]
+            trace = trace_of(system.declaration, moves, "counterexample")
+            trace = evolve(trace, faults_stop=stall.healed - 1)
             if loop is not None and loop < len(stall.trace) == len(moves):
+                trace = evolve(trace, repeats_from=loop - 1)
                 why.append(
                     f"the steps from {loop} on repeat{'' if stall.loop.is_exact else ', with other numbers'}"
                 )
-            trace = trace_of(system.declaration, moves, "counterexample")
             hints = (*([GROUP_HINT] if len(stall.connected) < len(moves[0].state.nodes) else []), GUARD_HINT)
             evidence = f"stuck after {counted(stall.healed - 1, 'step')}"
             doc = progress.goals[goal].doc

@@ -75,3 +75,6 @@ def test_an_accepted_request_must_be_answered_unless_its_node_crashes(node, all_
     result = check(Calls(), larger_bounds=["requests"], deadlock=False)
     assert result.holds == holds
     assert holds or "never answers the request Call(" in result.violated[0].why[0]
+    assert (
+        holds or f"no faults after step {result.violated[0].trace.faults_stop}," in result.violated[0].why[0]
+    )
