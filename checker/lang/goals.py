@@ -51,8 +51,9 @@ class Goal:
         matching: str | None = None,
         all_accepted: bool = False,
     ) -> Goal:
-        """A new request of each type gets a reply that satisfies `where`: at some node, or else `everywhere`.
+        """A new request gets a reply that satisfies `where`: at some node, or else `everywhere`.
 
+        That holds for each class in `requests`. Without any, a client whose request is refused may try another class.
         The reply comes from the node that was asked. It has the request's `RequestId` or, if clients choose their own
         ids, the same value in the field that `matching` names. With `all_accepted`, the connected nodes must also answer
         each earlier request that they have accepted since their last crash. That is not the default, because a

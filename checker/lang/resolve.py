@@ -326,14 +326,17 @@ class Resolver:
 
     def _text(self, use: _Use) -> EnumType:
         rewrite = self.guesses.rewrite_strings if self.guesses else set
+        count = self._constants.get(SAMPLE_CONSTANTS[str], 0) if self._meanings.sampled else 0
+        letters = choose_sample_strings(self._meanings.strings, count)
         if use.sampled and use.enumerated:
-            letters = choose_sample_strings(self._meanings.strings, self._constants[SAMPLE_CONSTANTS[str]])
             return EnumType(text_class(rewrite({*letters, *self._meanings.strings})))
         if use.seen is None:
             raise _unbounded_error(
                 "type/unbounded-str", "a `str`", 'List the strings: Literal["a", "b"].', use
             )
         strings = use.seen.strings
+        if strings <= {"", *letters}:  # it seems to hold what clients send, and each new string costs a restart
+            strings = strings | {*letters}
         guess = Guess.OPEN if len(strings) < MAX_STRINGS else Guess.CAPPED
         return EnumType(text_class(rewrite(strings) or [""]), guess)
 

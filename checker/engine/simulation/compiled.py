@@ -40,7 +40,6 @@ from checker.lang.cluster import Cluster
 from checker.lang.consistency import DECLARED
 from checker.lang.freezing import freeze, thaw
 from checker.lang.guesses import Guesses
-from checker.lang.plain import field_names
 from checker.lang.source import at_function
 from checker.lang.system_cluster import LOSE_DISK, TICK
 from checker.lang.thawed import seal
@@ -60,8 +59,6 @@ def declare_widely(instance: SimulatedModel, guesses: Guesses, values: Iterable[
     for value in (*values, *instance.list_commands(), *(start.world for start in instance.starts)):
         guesses.observe(value, guesses.unnamed, given=True)
     guesses.saturate()
-    sent = {x for command in instance.list_commands() for x in _list_strings(command)}
-    guesses.rewrite_strings = lambda seen: seen | sent if seen & sent else seen  # any may get where one has
     model: Any = instance.declaration.model
     return declare_written(evolve(model, fifo=False, max_in_flight=1), guesses)
 
@@ -280,11 +277,6 @@ class _Source:
     def _format_values(self, kind: FiniteType, values: Iterable[Any]) -> str:
         literals = (self._layouts.literal(kind, freeze(kind, value)) for value in values)
         return f"{{\n{''.join(f'    {each},\n' for each in literals)}}}"
-
-
-def _list_strings(command: Any) -> list[str]:
-    values = (getattr(command, name) for name in field_names(type(command)))
-    return [value for value in values if type(value) is str]
 
 
 def _is_consistency_model(function: Callable[..., Any]) -> bool:

@@ -299,7 +299,7 @@ class _Ending(Ending):
         except Stuck:
             steps = [step for step in cluster.trace[start:] if step.action == REQUEST]
             progress.unanswered.update((self.name, cluster.names.index(step.arguments[0])) for step in steps)
-            if self._lacks_requests(targets, start):
+            if self._lacks_requests(targets, start) or (not steps and self._accepts_any(targets, types, seed)):
                 raise _Excused from None
             raise
         request = _list_requests(cluster.trace[start:])[-1]
@@ -347,6 +347,17 @@ class _Ending(Ending):
         if steps[0].arguments[0] in repliers:
             return "gets no reply with its id"
         return "gets no reply from the node that was asked" if repliers else "gets no reply"
+
+    def _accepts_any(self, nodes: Sequence[int], types: Sequence[type], seed: float) -> bool:
+        """True if some request would be accepted, although not the one to which an earlier schedule has tied this one."""
+        cluster, chosen = self.cluster, type(self._progress.requests.get(self.name))
+        return chosen in types and any(
+            cluster.instance.apply(REQUEST, cluster.world, (cluster.names[node], command))
+            for node in nodes
+            for cls in types
+            if cls is not chosen
+            for command in self._draw_commands(node, cls, Random(seed))
+        )
 
     def _lacks_requests(self, nodes: Sequence[int], start: int) -> bool:
         """True if every id was used before `start`. Nodes may then ignore requests with good reason."""
