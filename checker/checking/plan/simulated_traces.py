@@ -111,6 +111,47 @@ class Reporter:
             raise Unconfirmed("The reference engine does not take the same steps.")
         return self._summarise(declaration, moves, properties, violations)
 
+    def report_trace(
+        self,
+        start: Trace,
+        fails: Callable[[Any, Trace], object],
+        explain: Callable[[Any, Trace], Mapping[str, Sequence[str]]],
+    ) -> Finding:
+        """Return the result for lemmas that read a whole trace. One `fails` after it; `explain` names all that do."""
+        instance, confine = self.instance.focus("", ()), self.instance.declaration.guard.call
+
+        def attempt(other: SimulatedModel, prefix: Trace, steps: Trace) -> Trace | None:
+            other.drops_errors = True
+            return trace if (trace := repeat(other, prefix, steps)) and fails(other.model, trace) else None
+
+        def lose_unused(other: SimulatedModel) -> Trace:
+            """A lost message needs no room in the network. It was still sent, so the steps keep their effects."""
+            whole = attempt(other, (), short) or ()
+            lossy = whole and repeat(other, (), mark_losses(other, whole))
+            lossy = [a._replace(effects=b.effects) for a, b in zip(lossy, whole, strict=False)]
+            return lossy if lossy and len(lossy) == len(whole) and fails(other.model, lossy) else whole
+
+        def decide(system: ReferenceSystem, moves: Sequence[Move]) -> Result:
+            declaration = system.declaration
+            reasons: Mapping[str, Sequence[str]] = {}
+            if len(moves) == len(trace):
+                replayed = [*trace[:-1], trace[-1]._replace(world=declaration.thaw(moves[-1].state))]
+                reasons = confine(explain, SimulatedModel(declaration, ()).model, replayed)
+            if not reasons:
+                raise Unconfirmed("The reference engine does not take the same steps.")
+            shown, verdict = trace_of(declaration, moves, "counterexample"), Verdict(Evidence.VIOLATED)
+            evidence = f"a counterexample of {counted(len(moves) - 1, 'step')}"
+            lemmas = [
+                PropertyResult(x, "lemma", "", verdict, evidence, tuple(reasons[x]), shown) for x in reasons
+            ]
+            return evolve(self._summarise(declaration, moves, (), ()), properties=tuple(lemmas))
+
+        if (whole := confine(attempt, instance, (), start)) is None:
+            raise Unconfirmed("It depends on when a message is lost.")
+        short = confine(self._shorten, instance, whole, partial(attempt, instance))
+        model, trace = fit_constants(instance, confine(lose_unused, instance), self.least, lose_unused)
+        return self._build_result(model, trace, decide)
+
     def report_stall(self, progress: Progress, start: Trace) -> Finding:
         """Return the result for a goal that is not reached after a trace."""
         instance, name, schedules = self.instance.focus(RAISES, ()), progress.unmet, [FAIR]
