@@ -63,7 +63,7 @@ from checker.proofs.api import (
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
 from checker.proofs.clusters.abstraction import is_abstraction
 from checker.proofs.cross_check import cross_check
-from checker.proofs.derivation.adviser import GoalViolated, NodeAdviser, has_own_lemmas
+from checker.proofs.derivation.adviser import GoalViolated, NodeAdviser, list_own_lemmas
 from checker.proofs.evidence import list_solvers
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.efforts import FIRST, MORE, QUICK
@@ -132,7 +132,7 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         if is_settled or not request.plan.find_lemmas:
             return result
     is_hard = is_capped(request.declaration.state) or bool(parts_of(type(request.declaration.model)))
-    if has_own_lemmas(request.declaration) and is_hard:
+    if list_own_lemmas(request.declaration) and is_hard:
         # Wide integers and networks make one instance harder than all of them, so it only serves to explain a failure.
         direct = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
         if direct.is_settled:
@@ -140,7 +140,7 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     if not request.plan.infers_lemmas:
         return _prove_with(LemmaSearch(), request, session, claims, free).result()
     first = None
-    if has_own_lemmas(request.declaration):
+    if list_own_lemmas(request.declaration):
         first = _prove_with(LemmaSearch(), request, session, claims, free)
         if first.is_settled:
             return first.result()

@@ -45,7 +45,9 @@ def withdraw_if_sampled(declaration: Declaration, result: Result, *, any_size: b
         else prop
         for prop in result.properties
     )
-    return evolve(result, properties=properties, verdict=overall(properties))
+    return evolve(
+        result, properties=properties, verdict=result.verdict if result.violated else overall(properties)
+    )
 
 
 def find_assumptions(declaration: Declaration) -> Iterator[str]:

@@ -17,6 +17,9 @@ def list_wordings(result: Result, exit_code: int) -> list[str]:
 
     Each says whether bounds or warnings apply. --strict or --strict-bounds may have changed the exit code to 3.
     """
+    if result.violated and result.exit_code == 3:  # only lemmas, so the protocol may be safe
+        text = f"not proved, because of {counted(len(result.violated), 'false lemma')}"
+        return [f"{text}: {_join([prop.name for prop in result.violated], ', ')}", text]
     if result.violated:
         violations = [_describe_violation(prop) for prop in result.violated]
         names = _join([prop.name for prop in result.violated], ", ")

@@ -5,6 +5,7 @@ environment   the abstract steps, in the specification language
 dependence    how a spec's code depends on the fields that are abstract
 abstraction   derives the abstract model, and decides which properties carry over
 lost_outputs  checks that the bounds of messages prune no real step
+false_lemmas  simulates the real cluster first, to name the lemmas that are false
 prover        tries the abstractions in turn, and reports on the real cluster
 
 A cluster must meet these conditions:

@@ -11,6 +11,9 @@ from typing import Any, cast
 
 from attrs import evolve
 
+from checker.checking.caveats import add_warnings
+from checker.checking.plan.recheck import format_constants
+from checker.checking.plan.simulation import can_simulate
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import names_of, select
 from checker.checking.unbounded import check_unbounded
@@ -27,6 +30,7 @@ from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, may_send_negativ
 from checker.lang.errors import MANUAL, SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import constants_of
+from checker.lang.node_handlers import parts_of
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType
@@ -43,15 +47,16 @@ from checker.proofs.clusters.abstraction import (
     may_drop_outputs,
     with_many_messages,
 )
+from checker.proofs.clusters.false_lemmas import simulate_lemmas
 from checker.proofs.clusters.lost_outputs import may_prune_lost_outputs
-from checker.proofs.derivation.adviser import has_own_lemmas
+from checker.proofs.derivation.adviser import list_own_lemmas
 from checker.proofs.first_order.errors import CODE
 from checker.proofs.guessed_types import declare_like
 from checker.proofs.larger_violations import find_larger_violation
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.verdicts import overall
-from checker.result.diagnostics import Diagnostic, NoteCode
+from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.result.proof import Recheck
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
@@ -78,13 +83,41 @@ _PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
 
 
 def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) -> Result:
-    """Prove the properties of a cluster."""
+    """Prove the properties of a cluster. The lemmas of node classes are simulated first.
+
+    A false lemma is listed as violated, but does not make the verdict `violated`: the protocol may be safe.
+    """
+    model, is_automatic = request.declaration.model, any_size or request.plan.method == "auto"
+    is_simulated = is_automatic and parts_of(type(model)) and can_simulate(model)
+    lemmas: dict[str, PropertyResult] = {}
+    for finding in simulate_lemmas(request, session, any_size=any_size) if is_simulated else ():
+        if finding.violated[0].kind != "lemma":
+            return result_of_violation(request, session, finding)
+        larger = [f"with {format_constants(x.constants)}" for x in finding.larger_bounds if x.constants]
+        lemmas |= {x.name: evolve(x, why=(*x.why, *larger)) for x in finding.violated}
+    # The proof may do without a lemma of the class itself. An inherited proof would take minutes to fail.
+    if all(name in vars(type(model)) and name not in request.declaration.network_lemmas for name in lemmas):
+        result = _prove_cluster(request, session, any_size=any_size)
+    else:
+        goals, why = [x for x in request.selected if x.kind != "sometimes"], "a false lemma ended the proof"
+        unknown = tuple(PropertyResult(x.name, x.kind, x.doc, _UNKNOWN, why) for x in goals)
+        result = evolve(blank_result(request, session), properties=unknown)
+    if lemmas and result.has_passed:
+        text = f"the proof does without these lemmas, which fail in simulated runs: {', '.join(lemmas)}."
+        return add_warnings(result, Diagnostic(WarningCode.BROKEN_PROOF, text))
+    others = (prop for prop in result.properties if prop.name not in lemmas)
+    return evolve(result, properties=(*others, *lemmas.values()))
+
+
+def _prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) -> Result:
     if any_size:
         signed = _prove_with_negatives(request, session)
         return _ClusterProver(request, session, any_size=True).run() if signed is None else signed
     # Node classes, and plain integers in messages, make the circuit for one size harder than the formulas for all.
     declaration, is_derived = request.declaration, derives_lemmas(request) and request.plan.method == "auto"
-    is_draft = request.plan.method != "bmc" and request.plan.infers_lemmas and not has_own_lemmas(declaration)
+    is_draft = (
+        request.plan.method != "bmc" and request.plan.infers_lemmas and not list_own_lemmas(declaration)
+    )
     is_hard = (
         is_draft
         and _sends_plain_integers(declaration)
@@ -125,7 +158,7 @@ def _prove_one_size(request: ProofRequest, session: Session) -> Result:
         # A subclass may have no abstraction; an error in the spec is raised again below.
         with suppress(SpecError):
             return _ClusterProver(request, session, any_size=False).run()
-    if plan.method == "bmc" or not plan.infers_lemmas or has_own_lemmas(declaration):
+    if plan.method == "bmc" or not plan.infers_lemmas or list_own_lemmas(declaration):
         return proof_of(request, session)
     real = proof_of(evolve(request, plan=Plan("induction", None, find_lemmas=False)), session)
     proved = {prop.name for prop in real.properties if prop.verdict.evidence is Evidence.PROVED}
@@ -231,7 +264,7 @@ class _ClusterProver:
     def run(self) -> Result:
         """Return the result for the real cluster. Raises SpecError if it has no abstraction."""
         # A first draft may be wrong, and a failed search for lemmas takes minutes. A derivation simulates it anyway.
-        is_draft = not has_own_lemmas(self._request.declaration) and not derives_lemmas(self._request)
+        is_draft = not list_own_lemmas(self._request.declaration) and not derives_lemmas(self._request)
         if is_draft and (early := self._find_larger_violation(EARLY_STEPS)) is not None:
             return early
         best: tuple[Abstraction, Result] | None = None

@@ -40,10 +40,11 @@ from checker.result.proof import WELL_DEFINED, FoundLemma, InductionFailure
 _serial = count(1)
 
 
-def has_own_lemmas(declaration: Declaration) -> bool:
-    """True if the author has written a lemma. Node classes come with generated ones, which prove little alone."""
-    files = (as_written(lemma.function).__code__.co_filename for lemma in declaration.lemmas)
-    return not all(map(source.is_generated, files))
+def list_own_lemmas(declaration: Declaration) -> list[Property]:
+    """Return the lemmas that the author has written. Node classes come with generated ones, which prove little alone."""
+    return [
+        x for x in declaration.lemmas if not source.is_generated(as_written(x.function).__code__.co_filename)
+    ]
 
 
 class GoalViolated(Exception):
@@ -70,7 +71,7 @@ class NodeAdviser:
     ) -> None:
         self._declaration, self._claims, self._goals, self._session = declaration, claims, goals, session
         self._free = claims.model.machine.free
-        self.is_draft = not has_own_lemmas(declaration)
+        self.is_draft = not list_own_lemmas(declaration)
         self.ranks: dict[str, Rank] = {}
         self.failures: dict[str, InductionFailure] = {}
         self._lemmas: dict[str, _Lemma] = {}
