@@ -335,7 +335,10 @@ class Resolver:
                 "type/unbounded-str", "a `str`", 'List the strings: Literal["a", "b"].', use
             )
         strings = use.seen.strings
-        if strings <= {"", *letters}:  # it seems to hold what clients send, and each new string costs a restart
+        if strings <= {
+            "",
+            *letters,
+        }:  # it seems to hold what clients send, and each new string costs a restart
             strings = strings | {*letters}
         guess = Guess.OPEN if len(strings) < MAX_STRINGS else Guess.CAPPED
         return EnumType(text_class(rewrite(strings) or [""]), guess)

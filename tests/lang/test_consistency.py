@@ -456,9 +456,48 @@ def test_states_are_equal_only_if_all_their_attributes_are(cls):
     assert Linearizable(cls).holds((pending, Operation(2, Get(), frozenset(), frozenset({Value(True)}))))
 
 
-def test_too_few_ids_for_the_requests_are_a_warning():
-    result = check(Tickets(largest_int=1, duplicating=False), engine="python")
-    assert any(warning.startswith("clients made only 2 of 3 requests") for warning in result.warnings)
+def test_each_request_gets_an_id_whatever_the_largest_integer_is():
+    few, enough = (check(Tickets(largest_int=n, duplicating=False), engine="python") for n in (0, 2))
+    assert (few.states, few.warnings) == (enough.states, enough.warnings)
+
+
+@dataclass(frozen=True)
+class Stamped:
+    value: bool
+    stamp: bool
+
+
+class Stamper(BaseNode, replies=Stamped):
+    value: bool = False
+    stamp: bool = False
+
+    @on_request
+    def serve(self, request: Get | Put):
+        if isinstance(request, Put):
+            self.value, self.stamp = request.value, not self.stamp
+        self.reply(Stamped(self.value, self.stamp))
+
+
+def without_stamp(reply: Stamped) -> Value:
+    return Value(reply.value)
+
+
+@frozen
+class Stamps(System[Stamper]):
+    nodes: int = 1
+    atomic = Linearizable(Register, observe=without_stamp)
+
+
+@pytest.mark.parametrize("engine", ["python", "native"])
+def test_a_sequential_class_may_predict_part_of_a_reply(engine):
+    assert check(Stamps(), engine=engine).holds
+    assert check(Stamps(nodes=2), engine=engine).refuted == ("atomic",)
+
+
+@pytest.mark.parametrize("observe", [lambda reply: reply, "value"])
+def test_the_observed_classes_of_reply_must_be_named(observe):
+    with pytest.raises(SpecError, match="annotated with classes of reply"):
+        Linearizable(Register, observe=observe)
 
 
 @pytest.mark.parametrize("spec", ["reference-linearizable-store", "reference-timestamp-store"])

@@ -500,8 +500,8 @@ class Simulation:
             constants = reporter.report(broken).constants
             text = (
                 f"the proof is broken: the lemma `{broken.name}` is false in a simulated run with "
-                f"{format_constants(constants) or 'these constants'}. The protocol may still be safe. `quorate prove` says "
-                "which properties depend on the lemma."
+                f"{format_constants(constants) or 'these constants'}. The protocol may still be safe. `quorate prove --property NAME` "
+                "shows whether a property depends on the lemma."
             )
             if dict(constants).get("crashes", 0) <= self._get_declared(subject.setting)["crashes"]:
                 self._diagnostics[broken.name] = Diagnostic(WarningCode.BROKEN_PROOF, text, name=broken.name)

@@ -299,7 +299,9 @@ class _Ending(Ending):
         except Stuck:
             steps = [step for step in cluster.trace[start:] if step.action == REQUEST]
             progress.unanswered.update((self.name, cluster.names.index(step.arguments[0])) for step in steps)
-            if self._lacks_requests(targets, start) or (not steps and self._accepts_any(targets, types, seed)):
+            if self._lacks_requests(targets, start) or (
+                not steps and self._accepts_any(targets, types, seed)
+            ):
                 raise _Excused from None
             raise
         request = _list_requests(cluster.trace[start:])[-1]
