@@ -77,10 +77,11 @@ def simulate_briefly(check: Check, free: Free, steps: int | None = None) -> Resu
     with suppress(SpecError, CallError):
         selected = select_checkable(declare_written(check.model), check.options).properties
         if names := [prop.name for prop in selected if prop.kind in SIMULATED]:
-            simulation = Simulation(
-                check.model, names, {}, check.options_for(names, (), label="simulation"), free
-            )
-            return simulation.run(steps or budgets.BRIEF_STEPS, ignores_errors=True)
+            options, steps = check.options_for(names, (), label="simulation"), steps or budgets.BRIEF_STEPS
+            for stage, share in ((Simulation, steps), (LongHistories, steps // 3)):
+                result = stage(check.model, names, {}, options, free).run(share, ignores_errors=True)
+                if result is not None:
+                    return result
     return None
 
 
