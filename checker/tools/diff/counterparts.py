@@ -43,7 +43,8 @@ def pair_classes(old: RecordType, new: RecordType) -> Counterparts:
     by_name = {cls.__name__: cls for cls in before}
     pairs = {}
     for cls in classes_in(new):
-        namesakes = (by_name[base.__name__] for base in cls.__mro__ if base.__name__ in by_name)
+        bases = python_class(cls).__mro__  # a generated record has none of its own
+        namesakes = (by_name[base.__name__] for base in bases if base.__name__ in by_name)
         counterpart = old.cls if cls is new.cls else next(namesakes, None)
         if counterpart is not None and cls not in before:
             pairs[cls] = counterpart

@@ -5,7 +5,7 @@ property has to be checked on the new steps.
 """
 
 import builtins
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from enum import IntEnum
 from functools import cached_property
@@ -26,7 +26,6 @@ from checker.frontend.references import MISSING, free_paths, lookup
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import all_type_arguments
 from checker.lang.model import constants_of
-from checker.lang.node_class import BaseNode
 from checker.lang.types import RecordType
 from checker.tools.diff.assertions import find_weakened_assertions
 from checker.tools.diff.counterparts import pair_classes, pair_node_classes, translate
@@ -34,7 +33,7 @@ from checker.tools.diff.fairness import fairness_of, pair_actions
 from checker.tools.diff.footprint import Footprint
 from checker.tools.diff.same_program import implies, same_program
 from checker.tools.diff.step_code import StepCode
-from checker.tools.diff.written import as_written, is_plain, process_roles, python_classes, role_in
+from checker.tools.diff.written import as_written, is_plain, process_roles, role_in
 
 MAX_ENUMERATED = 20_000
 """Maximum number of states, or pairs of states, on which two predicates are compared."""
@@ -258,21 +257,14 @@ class PropertyMatcher:
             and not self._as_text.values(value, new.initial_values.get(path, value))
         }
 
-    @cached_property
-    def _replaced_classes(self) -> dict[type[Any], str]:
-        """For each node class that is the only heir of exactly one old node class, the name of that class."""
-        old = {cls.__name__ for cls in python_classes(self.old) if issubclass(cls, BaseNode)}
-        bases = {cls: old & {base.__name__ for base in cls.__mro__} for cls in python_classes(self.new)}
-        heirs = Counter(name for names in bases.values() for name in names)
-        return {cls: name for cls, names in bases.items() for name in names if len(names) == heirs[name] == 1}
-
     def _list_reads(self, reads: Footprint, helpers: Collection[str] = ()) -> list[Any]:
-        bases = {} if reads.calls_type else self._replaced_classes
-        of_state = {
-            (bases.get(cls) or self.counterparts.get(cls, cls).__name__, name): value
-            for (cls, name), value in reads.of_state.items()
-            if name not in helpers
-        }
+        pairs = () if reads.calls_type else self.counterparts.items()
+        old_names = {new.__name__: old.__name__ for new, old in pairs}
+        of_state = defaultdict[tuple[str, str], list[Any]](list)  # several classes may extend one old class
+        for (cls, name), value in reads.of_state.items():
+            if name not in helpers:
+                owner = self.counterparts.get(cls, cls).__name__
+                of_state[old_names.get(owner, owner), name].append(value)
         tables: tuple[dict[Any, Any], ...] = (reads.values, reads.sizes, of_state)
         methods = sorted(reads.methods, key=lambda method: method.name)
         return [

@@ -5,6 +5,7 @@ from quorate import BaseNode, System, SystemState, always, frozen, on_timer
 
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
+from checker.tools.diff.counterparts import pair_classes
 from checker.tools.diff.same_property import Match, PropertyMatcher
 
 
@@ -78,6 +79,11 @@ class ExactLogging(Exact, System[Logging]): ...
 )
 def test_an_inherited_property_is_the_same_if_it_reads_the_same(old, new, name, is_same):
     assert (PropertyMatcher(declare(old()), declare(new())).match(name) is Match.SAME) == is_same
+
+
+def test_a_subclass_of_a_node_class_is_paired_with_its_base():
+    pairs = pair_classes(declare(Workers()).state, declare(LoggingWorkers()).state)
+    assert ("Logging", "Worker") in {(new.__name__, old.__name__) for new, old in pairs.items()}
 
 
 def test_super_compiles_after_an_assignment():
