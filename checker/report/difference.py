@@ -147,7 +147,11 @@ def _includes(wide: WithLarger, narrow: WithLarger) -> bool:
 
 def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
     notes = [(prop.name, text) for prop in diff.properties if (text := describe_recheck(prop))]
+    open_points = [
+        prop.name for prop in diff.properties if prop.outcome == "restated" and diff.exit_code == 3
+    ]
     lists = {
+        "rewritten": [name for name in diff.rewritten if name not in open_points],
         "fixed": [prop.name for prop in diff.gained],
         "added, and holds": [prop.name for prop in diff.properties if prop.outcome == "added"],
         "stronger, and holds": [

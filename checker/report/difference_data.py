@@ -39,6 +39,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "narrowed": list(diff.narrowed),
             "idle": list(diff.idle),
             "stronger": list(diff.stronger),
+            "rewritten": list(diff.rewritten),
             "restricted": list(diff.restricted),
             "weakened": list(diff.weakened),
             **({"not_lowered": diff.not_lowered} if diff.not_lowered else {}),

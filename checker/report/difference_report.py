@@ -129,6 +129,8 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
         )
         mixed = prop.mixed is not None
         message = "fails while nodes of both versions run" if mixed else difference.describe_verdicts(prop)
+        if prop.name in diff.rewritten:
+            message += "; its definition has changed"
         if level == "error" and diff.constants:
             raised = find_raised(diff.constants, dict(diff.old_constants))
             constants = sorted(diff.constants, key=lambda pair: pair[0] not in raised)

@@ -286,6 +286,8 @@ class Difference(InNotebook):
     """Actions that are taken, processes that have an effect, and fields that change, in the old version only."""
     stronger: tuple[str, ...] = ()
     """Properties whose new definition implies the old one."""
+    rewritten: tuple[str, ...] = ()
+    """The other properties whose definition has changed. This is read from the code, so it needs no search."""
     restricted: tuple[str, ...] = ()
     """Actions that have lost steps. That is a fix if they belong to the protocol, and otherwise a new assumption."""
     not_lowered: str = ""

@@ -153,6 +153,7 @@ def _compare_pair(pair: VersionPair) -> Difference:
         old_stopped=old.stopped,
         renames=pair.old.renames,
         stronger=tuple(sorted(pair.matcher.stronger)),
+        rewritten=tuple(prop.name for prop in properties if pair.is_rewritten(prop.name)),
         arguments=(pair.old.given, pair.new.given, *pair.request.constants),
         new_is_revision=pair.new.modules is not None and pair.new.modules.snapshot is not None,
         old_constants=tuple(constants_of(pair.original.model).items()),

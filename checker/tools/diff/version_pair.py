@@ -27,7 +27,7 @@ from checker.tools.diff.same_property import Match, PropertyMatcher, properties_
 from checker.tools.diff.searching import Searching, is_replaced, list_default_properties
 from checker.tools.diff.shared_steps import SharedSteps
 from checker.tools.diff.versions import Version
-from checker.tools.diff.written import as_written, is_plain, python_classes
+from checker.tools.diff.written import as_written, is_plain, python_classes, role_in
 
 
 class VersionPair:
@@ -150,6 +150,11 @@ class VersionPair:
         """Return the selected goals of the old version that the new one lacks or has changed."""
         names = list_changed_goals(self.old.cls, self.new.cls, self.same)
         return [name for name in names if self.request.properties is None or name in self.request.properties]
+
+    def is_rewritten(self, name: str) -> bool:
+        """True if both versions define a property, in different ways."""
+        is_written = all(role_in(each, name) for each in self.declared)
+        return is_written and self.matches.get(name) is Match.REWORDED
 
     def is_unchanged(self) -> bool:
         """True if both versions have the same steps, properties and claims. Trying larger bounds is then pointless."""

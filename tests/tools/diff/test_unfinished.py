@@ -40,6 +40,12 @@ class Bad(Good):
 class Raises(Good):
     def move(self, s: State) -> State:
         return State((1,)[s.x])
+
+@frozen
+class Weaker(Good):
+    @always
+    def small(self, s: State) -> bool:
+        return s.x < 4
 """
 
 
@@ -80,6 +86,18 @@ def test_interrupt_keeps_the_violation(tmp_path: Path, monkeypatch: pytest.Monke
     assert (diff.exit_code, outcomes(diff)["small"]) == (1, "violated")
     assert "small fails in the new version" in render(diff)
     assert "the old version may fail too" in render(diff)
+
+
+def test_a_rewritten_property_is_named_even_if_no_search_ends(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def limited(model: Any, options: Any, *_: Any) -> Result:
+        return check_with_recheck(model, evolve(options, budget=Budget(max_states=1)))
+
+    monkeypatch.setattr("checker.tools.diff.searching.check_with_recheck", limited)
+    diff = compare_classes(tmp_path, SPEC, "Good", "Weaker")
+    assert (diff.exit_code, outcomes(diff)["small"]) == (3, "undecided")
+    assert "rewritten: small" in render(diff, verbose=False)
 
 
 def test_interrupt_approves_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
