@@ -121,31 +121,41 @@ def _show_first_result(watch: Watch[Progress], result: Result) -> None:
 
 def _compare_with_revision(revision: str, request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
     """Compare every spec that has changed since a revision. An error in one spec becomes a gap."""
+    from checker.report.gaps import GapReport
+
+    differences: list[Difference] = []
+    pairs, gaps = _find_changed_specs(revision, request)
+    for pair in pairs:
+        compared, caveats = _compare_changed_spec(pair, request)
+        if compared and len(pairs) > 1:
+            click.echo(f"{pair.new}: {GapReport.of(compared, caveats).format_verdict()}", err=True)
+        differences += compared
+        gaps += caveats
+    return differences, gaps
+
+
+def _compare_changed_spec(pair: Pair, request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
     from attrs import evolve
 
     from checker.lang.errors import QuorateError, SpecError
     from checker.report.errors import render_error
     from checker.result.gaps import Gap, GapReason
 
-    differences: list[Difference] = []
-    pairs, gaps = _find_changed_specs(revision, request)
-    for pair in pairs:
-        pair_request = evolve(
-            request, constants=pair.constants, old_constants=pair.old_constants, lemmas=pair.properties
-        )
-        try:
-            compared, caveats = _compare((pair.old, pair.new), pair_request)
-        except QuorateError as error:
-            click.echo(render_error(error), err=True, nl=False)
-            reason = GapReason.ERROR if isinstance(error, SpecError) else GapReason.REFUSED
-            needed_constants = [note for note in error.problem.notes if " -c " in note]
-            gaps.append(
-                Gap(pair.new, reason, ". ".join([error.problem.what, *needed_constants]), error.problem.at)
-            )
-        else:
-            differences += compared
-            gaps += caveats
-    return differences, gaps
+    if request.is_over():
+        return [], [Gap(pair.new, GapReason.STOPPED)]
+    request = evolve(
+        request, constants=pair.constants, old_constants=pair.old_constants, lemmas=pair.properties
+    )
+    try:
+        return _compare((pair.old, pair.new), request)
+    except QuorateError as error:
+        click.echo(render_error(error), err=True, nl=False)
+        reason = GapReason.ERROR if isinstance(error, SpecError) else GapReason.REFUSED
+        reason = GapReason.STOPPED if error.problem.code == "run/unfinished" else reason
+        needed_constants = [note for note in error.problem.notes if " -c " in note]
+        return [], [
+            Gap(pair.new, reason, ". ".join([error.problem.what, *needed_constants]), error.problem.at)
+        ]
 
 
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:

@@ -44,7 +44,11 @@ class DifferenceReport(Report):
         ]
         if self.left_out:
             parts.append("".join(f"not compared: {item}\n" for item in self.left_out))
-        return "".join(["\n".join(parts), fit_verdict_line(self.exit_code, *self._list_wordings()), "\n"])
+        return "".join(["\n".join(parts), self.format_verdict(), "\n"])
+
+    def format_verdict(self) -> str:
+        """Format the last line of the text."""
+        return fit_verdict_line(self.exit_code, *self._list_wordings())
 
     def _list_wordings(self) -> list[str]:
         """Return summaries of all comparisons for the verdict line, longest first."""

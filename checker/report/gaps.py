@@ -18,6 +18,7 @@ MESSAGES = {
     GapReason.NOT_LOADED: "may be a spec or a script, so it was not run. If it is a spec, list it in [tool.quorate]",
     GapReason.ERROR: "has an error: {}",
     GapReason.REFUSED: "cannot be compared with these options: {}",
+    GapReason.STOPPED: "may have changed, but the run stopped first. Raise --timeout, or compare it alone",
     GapReason.LISTED: "was added to [tool.quorate]",
     GapReason.UNLISTED: "was removed from [tool.quorate], so `quorate check` no longer checks it",
     GapReason.SETTINGS: "has different settings in [tool.quorate]: {}",

@@ -18,6 +18,7 @@ class GapReason(Enum):
     NOT_LOADED = "not loaded"
     ERROR = "error"
     REFUSED = "refused"
+    STOPPED = "stopped"
     LISTED = "listed"
     UNLISTED = "unlisted"
     SETTINGS = "settings changed"

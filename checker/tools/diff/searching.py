@@ -75,6 +75,17 @@ class ComparisonRequest:
     """The state budget of each search after the first. It replaces the budgets that the comparison chooses."""
     on_first_result: Callable[[Result], None] | None = None
     """Is called with the new version's result, before the old version is searched."""
+    began: float = field(factory=time.monotonic)
+    """When `timeout_s` began to count. Copies of the request for several specs share that time."""
+
+    def left(self) -> float | None:
+        """Return the remaining seconds, or None if there is no time limit."""
+        return None if self.timeout_s is None else max(0.01, self.began + self.timeout_s - time.monotonic())
+
+    def is_over(self) -> bool:
+        """True once the time is up, or the user has interrupted."""
+        is_late = self.timeout_s is not None and time.monotonic() - self.began >= self.timeout_s
+        return is_late or (self.stopped is not None and self.stopped())
 
 
 @define
@@ -143,15 +154,11 @@ class Searching:
 
     def left(self) -> float | None:
         """Return the remaining seconds, or None if there is no time limit."""
-        limit = self.request.timeout_s
-        return None if limit is None else max(0.01, limit - (time.monotonic() - self.began))
+        return self.request.left()
 
     def is_over(self) -> bool:
         """True once the time is up, or the user has interrupted."""
-        limit, stopped = self.request.timeout_s, self.request.stopped
-        return (limit is not None and time.monotonic() - self.began >= limit) or (
-            stopped is not None and stopped()
-        )
+        return self.request.is_over()
 
     def check(
         self,

@@ -248,6 +248,8 @@ class _Survey:
             return False
         if is_sealed(version.loaded):
             return True
+        if self.request.is_over():
+            return False
         with version.loading():
             complete = all(
                 _run(cls, instance, self.request)
@@ -255,7 +257,7 @@ class _Survey:
                 if not is_broken(cls)
                 for instance in self._list_instances(name, constants)
             )
-        return complete and not has_changed(version.loaded, self.snapshot)
+        return complete and not (self.request.is_over() or has_changed(version.loaded, self.snapshot))
 
     def _load_old(self, file: str) -> tuple[ModuleType, VersionModules]:
         path = self.snapshot.folder / file
@@ -340,7 +342,7 @@ def _run(cls: type[Model[Any]], constants: Sequence[str], request: ComparisonReq
             keep_going=True,
             max_states=SAMPLE_STATES if compiles else MAX_STATES,
             larger_bounds=False if compiles else free,
-            timeout_s=request.timeout_s,
+            timeout_s=request.left(),
             stopped=request.stopped,
         )
     except QuorateError:

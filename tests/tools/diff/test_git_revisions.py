@@ -5,8 +5,10 @@ import json
 import os
 import sys
 import textwrap
+import time
 from importlib.util import spec_from_file_location
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import quorate
@@ -14,6 +16,8 @@ from click.testing import CliRunner
 
 from checker.cli.app import group
 from checker.report.verdict_line import format_verdict_line
+from checker.tools.diff import diff as comparing
+from checker.tools.diff import searching
 from checker.tools.diff.discovery import BASES, discover
 from tests.library.scenarios import HEADER, HERE, READS_FILES, SCENARIOS, link, model, spec, write
 from tests.tools.diff.test_false_fixes import RETRY
@@ -613,3 +617,23 @@ def test_every_way_to_write_a_model_is_discovered(spec, edit):
 def test_every_exported_base_class_marks_a_spec():
     classes = {name: value for name in quorate.__all__ if isinstance(value := getattr(quorate, name), type)}
     assert {name for name, cls in classes.items() if issubclass(cls, quorate.Model)} <= BASES
+
+
+@pytest.mark.usefixtures("no_recheck")
+def test_the_specs_share_the_time_limit_and_each_verdict_is_printed_at_once(monkeypatch):
+    for limit in (2, 3):
+        commit()
+        write("a.py", spec(limit=limit))
+        write("b.py", spec(limit=limit))
+    compare = comparing.compare_versions
+
+    def take_an_hour(*arguments):
+        difference = compare(*arguments)
+        monkeypatch.setattr(searching, "time", SimpleNamespace(monotonic=lambda: time.monotonic() + 3600))
+        return difference
+
+    monkeypatch.setattr(comparing, "compare_versions", take_an_hour)
+    result = CliRunner().invoke(group, ["diff", "HEAD", "--timeout", "600"])
+    assert "a.py:Counter: PASS" in result.stderr
+    assert "b.py:Counter may have changed, but the run stopped first" in result.stdout
+    assert result.exit_code == 3
