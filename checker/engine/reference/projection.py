@@ -34,8 +34,15 @@ def shared_fields(declaration: Declaration) -> list[str]:
     return [name for name, _ in declaration.state.fields if lowering is None or name not in lowering.fields]
 
 
-def view_of(fields: Collection[str], select: Callable[[list[str]], list[str]] = list) -> View:
-    """Return the view with these fields of the state. `select` chooses among the fields of each inner record."""
+def view_of(
+    fields: Collection[str],
+    select: Callable[[list[str]], list[str]] = list,
+    rename: Callable[[str], str] = str,
+) -> View:
+    """Return the view with these fields of the state.
+
+    `select` chooses among the fields of each inner record, and `rename` is applied to the name of its class.
+    """
 
     def convert(value: Any) -> Any:
         kind = type(value)
@@ -45,7 +52,7 @@ def view_of(fields: Collection[str], select: Callable[[list[str]], list[str]] = 
             return kind.__name__, number_of(value)
         if attrs.has(kind):
             names = select([*attrs.fields_dict(kind)])
-            return kind.__name__, frozenset((name, convert(getattr(value, name))) for name in names)
+            return rename(kind.__name__), frozenset((name, convert(getattr(value, name))) for name in names)
         if kind is Map:
             return frozenset(convert(pair) for pair in value.pairs() if pair[1] is not ABSENT)
         if kind is Bag:

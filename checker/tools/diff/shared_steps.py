@@ -9,7 +9,14 @@ from contextlib import suppress
 from typing import Any
 
 from checker.checking.drawn_trace import trace_of
-from checker.engine.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
+from checker.engine.reference.projection import (
+    Graph,
+    TooLarge,
+    View,
+    shared_fields,
+    unmatched_behaviour,
+    view_of,
+)
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.budget import Budget, Meter, ProgressSink, label_progress
 from checker.engine.why.explain import explain_disabled
@@ -17,6 +24,8 @@ from checker.frontend.declared import Declaration
 from checker.frontend.display.changes import changes, describe_changes
 from checker.frontend.display.show import show
 from checker.lang.errors import SpecError
+from checker.lang.node_class import BaseNode
+from checker.lang.plain import python_class
 from checker.result.difference import OneSided
 from checker.result.trace import Step, Trace
 from checker.tools.diff.counterparts import field_names_in, pair_classes, translate
@@ -49,6 +58,12 @@ class SharedSteps:
         self.old.limit = self.new.limit = states
         self._meter = Meter(Budget(), label_progress(self._progress, f"comparing steps (budget {states:,})"))
 
+    def _create_view(self) -> View:
+        """A subclass of a node class counts as its base, or even the initial states would differ."""
+        pairs = pair_classes(self.old.declaration.state, self.new.declaration.state).items()
+        names = {new.__name__: old.__name__ for new, old in pairs if issubclass(python_class(new), BaseNode)}
+        return view_of(self.fields, self._select, lambda name: names.get(name, name))
+
     def _select(self, names: list[str]) -> list[str]:
         """Return the fields of a record that both versions have; all of them if no type mentions the record."""
         common = [name for name in names if name in self.common]
@@ -65,7 +80,7 @@ class SharedSteps:
         """Return the first new-only step, the first old-only step, and a message if the comparison is incomplete."""
         if not self.fields:
             return None, None, "behaviours were not compared: the states have no field in common"
-        view = view_of(self.fields, self._select)
+        view = self._create_view()
         sides: list[OneSided | None] = [None, None]
         caveat = None
         for index, (own, other, title) in enumerate(
@@ -90,7 +105,7 @@ class SharedSteps:
 
         Only as many states are considered as `compare` expands.
         """
-        view, enabled = view_of(self.fields, self._select), []
+        view, enabled = self._create_view(), []
         for graph in (self.old, self.new):
             names, calls = graph.system.action_names, defaultdict[Any, set[tuple[str, str]]](set)
             with suppress(TooLarge, SpecError):
@@ -110,7 +125,7 @@ class SharedSteps:
 
     def follow(self, trace: Trace) -> OneSided | None:
         """Cut a trace of the new version after the first change that the old version cannot make there."""
-        view, states, seen = view_of(self.fields, self._select), frozenset[Any]([None]), None
+        view, states, seen = self._create_view(), frozenset[Any]([None]), None
         self.old.limit += DETAIL_STATES
         with suppress(TooLarge, SpecError):
             for number, step in enumerate(trace.steps):

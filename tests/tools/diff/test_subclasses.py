@@ -7,6 +7,7 @@ from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.tools.diff.counterparts import pair_classes
 from checker.tools.diff.same_property import Match, PropertyMatcher
+from checker.tools.diff.shared_steps import SharedSteps
 
 
 class Worker(BaseNode):
@@ -84,6 +85,11 @@ def test_an_inherited_property_is_the_same_if_it_reads_the_same(old, new, name, 
 def test_a_subclass_of_a_node_class_is_paired_with_its_base():
     pairs = pair_classes(declare(Workers()).state, declare(LoggingWorkers()).state)
     assert ("Logging", "Worker") in {(new.__name__, old.__name__) for new, old in pairs.items()}
+
+
+def test_a_new_field_is_no_new_behaviour():
+    steps = SharedSteps(declare(Workers()), declare(LoggingWorkers()), lambda: False, None)
+    assert steps.compare() == (None, None, None)
 
 
 def test_super_compiles_after_an_assignment():
