@@ -211,16 +211,23 @@ class SameCode:
         return ast.dump(tree)
 
 
-def has_same_source(old: Model[Any], new: Model[Any]) -> bool:
-    """True if two models differ at most in properties, pictures and refactorings, in all code that they refer to."""
+def has_same_source(old: Model[Any], new: Model[Any], *, with_properties: bool = False) -> bool:
+    """True if two models differ at most in refactorings, in all code that they refer to.
+
+    Properties and pictures count only `with_properties`.
+    """
     classes = type(old), type(new)
     if classes[0] is not classes[1] and any(map(has_blocking_process, classes)):
         return False  # a framework calls code that nothing names, such as a view by its URL
     same = SameCode.of_models(old, new, {})
     if any(hasattr(cls, "__getattr__") for cls in classes):  # attrs keeps cached properties there
         return same.values(old, new)
-    may_call_any = any(hands_model_on(method) for cls in classes for method in steps_of(cls))
-    return same.values(*(_describe(each, same.helpers, with_properties=may_call_any) for each in (old, new)))
+    with_properties = with_properties or any(
+        hands_model_on(method) for cls in classes for method in steps_of(cls)
+    )
+    return same.values(
+        *(_describe(each, same.helpers, with_properties=with_properties) for each in (old, new))
+    )
 
 
 def _describe(model: Model[Any], helpers: set[str], *, with_properties: bool) -> list[Any]:

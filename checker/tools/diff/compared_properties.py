@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import attrs
 
-from checker.checking.plan.larger_instances import IN_FLIGHT, declared_models, larger_models
+from checker.checking.plan.larger_instances import IN_FLIGHT, declared_models
 from checker.checking.selection import names_of
 from checker.engine.search.search import DEADLOCK
 from checker.lang.errors import CallError
@@ -237,7 +237,7 @@ def list_rechecks(pair: VersionPair, new: Result) -> Iterator[WithLarger]:
             yield larger
         elif any(size and size.nodes == larger.sample.nodes for size in sizes):
             model = attrs.evolve(pair.new_model, **dict(larger.constants))  # type: ignore[misc]
-            raised = differing_constants(pair.new_model, [model, *larger_models(model, pair.free)][-1])
+            raised = differing_constants(pair.new_model, [model, *pair.list_widest(model)][-1])
             yield attrs.evolve(larger, constants=tuple(raised.items()))
 
 
@@ -250,7 +250,7 @@ def with_larger_bounds(pair: VersionPair, diff: Difference, first: Result) -> tu
     names = [prop.name for prop in diff.properties if prop.new and prop.name in known]
     if any(prop.name == pair.matcher.failure_invariant for prop in diff.still_failing):
         names = [name for name in names if name != DEADLOCK]  # it would bring that invariant along
-    can_grow = [*declared_models(pair.new_model, pair.free), *larger_models(pair.new_model, pair.free)]
+    can_grow = [*declared_models(pair.new_model, pair.free), *pair.list_widest(pair.new_model)]
     if not names or not (diff.gained or can_grow):
         return diff, first
     new = pair.searching.check_each(pair.new_model, names, larger_bounds=pair.free, keep_going=False)

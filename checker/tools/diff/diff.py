@@ -37,6 +37,7 @@ from functools import partial
 import attrs
 
 from checker.checking.accepted import apply_acceptance
+from checker.checking.engines import TRIAL_STATES
 from checker.checking.plan.budgets import FIRST_STATES, PYTHON_COST
 from checker.engine.reference.watchdog import Watchdog
 from checker.engine.search.budget import Progress
@@ -150,7 +151,7 @@ def _compare_pair(pair: VersionPair) -> Difference:
         rolling=pair.request.rolling,
         given_to_one=given_to_one(pair.request.constants, pair.old.cls, pair.new.cls),
         not_lowered=pair.searching.obstacle,
-        old_stopped=old.stopped,
+        old_stopped=None if pair.is_unchanged() and not old.violated else old.stopped,
         renames=pair.old.renames,
         stronger=tuple(sorted(pair.matcher.stronger)),
         rewritten=tuple(prop.name for prop in properties if pair.is_rewritten(prop.name)),
@@ -197,7 +198,8 @@ def _with_old_definitions(pair: VersionPair, diff: Difference, new: Result) -> t
             diff, new = with_larger_bounds(pair, diff, new)
     gaps = (note for note in new.notes if note.code in RECHECK_GAPS or note.is_gap)
     diff = attrs.evolve(diff, warnings=tuple(dict.fromkeys((*diff.warnings, *gaps))))
-    for larger in list_rechecks(pair, new):
+    has_old_definitions = any(prop.old_on_new for prop in diff.properties)
+    for larger in list_rechecks(pair, new) if has_old_definitions and not diff.lost else ():
         if not diff.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
             with pair.searching.phase("old definitions with larger bounds"):
                 diff = with_old_definitions_at(pair, larger, diff, new)
@@ -238,12 +240,15 @@ def _search_new(pair: VersionPair) -> Result:
     """Check the new version as `quorate check` does, announce the result, and set the budget of later searches."""
     searching = pair.searching
     searching.first_states = searching.python_states = searching.detail_until = None
+    # No search can change the verdict on the same program, so by default it gets one that needs no compiler.
+    request = pair.request
+    states = FIRST_STATES if request.rolling or request.assumptions or request.max_states else TRIAL_STATES
     with searching.phase("new version"):
         new = searching.check(
             pair.new_model,
             properties=pair.select_properties(1),
             larger_bounds=False if pair.is_unchanged() else pair.free,
-            max_states=FIRST_STATES if pair.is_unchanged() else None,
+            max_states=states if pair.is_unchanged() else None,
             python_states=FIRST_STATES // PYTHON_COST if pair.is_unchanged() else None,
         )
     new = apply_acceptance(new, pair.new.cls)

@@ -2,14 +2,21 @@
 
 from collections.abc import Mapping
 from functools import cached_property
+from itertools import islice
 from typing import Any
 
 from checker.checking.plan.budgets import FIRST_STATES
-from checker.checking.plan.larger_instances import declared_models, larger_models, valid_instance
+from checker.checking.plan.larger_instances import (
+    bounds_among,
+    declared_models,
+    first_round,
+    list_free,
+    valid_instance,
+)
 from checker.checking.selection import names_of
 from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import Property
-from checker.frontend.equivalence.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode, has_same_source
 from checker.frontend.methods import is_protocol, methods_reached
 from checker.lang.errors import MANUAL, CallError
 from checker.lang.goals import list_goals
@@ -91,10 +98,10 @@ class VersionPair:
         Raising the bounds distinguishes `Between(0, "most")` from `Between(0, 3)`, and more nodes a majority from two
         votes. A first crash runs new code.
         """
-        if self.old.cls is self.new.cls:
+        if self.old.cls is self.new.cls or self._is_refactoring():
             return []
         matchers = []
-        models = [*larger_models(self.new_model, self.free)][-1:] + declared_models(self.new_model, self.free)
+        models = [*self.list_widest(self.new_model), *declared_models(self.new_model, self.free)]
         instances = list_instances(FaultLimits(*self.faults))
         further = [
             x.limits for x in instances if not x.is_pair and (len(x.parts) < 2 or isinstance(x.series, tuple))
@@ -112,6 +119,21 @@ class VersionPair:
                 continue  # the old version refuses these constants, so there is nothing to compare
             matchers.append(PropertyMatcher(old, self.searching.declare(model)))
         return matchers
+
+    def _is_refactoring(self) -> bool:
+        """True if the steps and the properties have the same source, so that no constants can tell the versions apart."""
+        matcher = self.matcher
+        return (
+            self.original.model == self.old_model
+            and matcher.has_same_source
+            and has_same_source(matcher.old.model, matcher.new.model, with_properties=True)
+            and all(matcher.match(name) is Match.SAME for name in self._list_compared(0))
+        )
+
+    def list_widest(self, model: Model[Any]) -> list[Model[Any]]:
+        """Return the last of `larger_models`, if there is one. Declaring the others would run their code for nothing."""
+        constants = reversed(first_round(bounds_among(model, list_free(model, self.free))))
+        return [*islice(filter(None, (valid_instance(model, larger) for larger in constants)), 1)]
 
     def _match_definitions(self) -> dict[str, Match]:
         """Compare the definition of each old property with the new one of the same name."""

@@ -13,7 +13,8 @@ from checker.engine.reference.where_interrupted import unfinished
 from checker.frontend import probe
 from checker.lang.errors import QuorateError
 from checker.library.discovery import load_file
-from checker.tools.diff import diff, searching
+from checker.result.difference import Safety
+from checker.tools.diff import diff, searching, version_pair
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.searching import Searching
 from checker.tools.diff.versions import two_versions
@@ -22,6 +23,7 @@ from checker.tools.mutate.mutant_schema import select_joinable
 from checker.tools.mutate.mutants import mutants_of
 from checker.tools.mutate.mutation_run import MutationRequest, mutate
 from checker.tools.mutate.survival import MutationLimits, check_mutant, check_reference
+from tests.tools.diff import text_versions
 from tests.tools.diff.text_versions import IMPORTS
 
 SPEC = """
@@ -97,6 +99,23 @@ def test_the_trial_is_skipped_after_a_native_search(
     monkeypatch.setattr(searching, "check_with_recheck", check)
     Searching(ComparisonRequest(), engine=engine).check(load_file(file).Old())
     assert check.call_args.args[1].skips_trial is skips
+
+
+def test_a_refactoring_is_neither_compiled_nor_declared_with_larger_bounds(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    check, declare_larger = Mock(wraps=searching.check_with_recheck), Mock(wraps=version_pair.declared_models)
+    monkeypatch.setattr(searching, "check_with_recheck", check)
+    monkeypatch.setattr(version_pair, "declared_models", declare_larger)
+    old = SPEC.replace("% 9", "% 9_000").replace("< 10", "< 10_000")
+    new = old.replace("s.x = (s.x + 1) % 9_000", "after = (s.x + 1) % 9_000\n        s.x = after")
+    difference = text_versions.compare(tmp_path, old, new, "Old")
+    assert (difference.safety, difference.first.engine, check.call_count) == (
+        Safety.SAME_PROGRAM,
+        "python",
+        1,
+    )
+    assert not declare_larger.called
 
 
 def test_dropping_assumptions_keeps_to_the_time_limit(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
