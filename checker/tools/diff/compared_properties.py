@@ -30,6 +30,8 @@ from checker.tools.diff.old_verdicts import (
     check_old_to_same_depth,
     check_old_unbounded,
     is_from_deep_search,
+    is_simulated,
+    simulate_old,
 )
 from checker.tools.diff.same_property import Match, PropertyMatcher
 from checker.tools.diff.searching import UNBOUNDED, Scope, list_default_properties
@@ -40,6 +42,9 @@ VIOLATED_STATES = 200_000
 
 DETAIL_STATES = 50_000
 """State limit of a search that only adds detail to a regression, and the least for finding further violations."""
+
+LARGE_STATES = 50_000
+"""If a cluster's own instance has this many states, no search of a larger one gets as deep as a simulated run."""
 
 VIOLATED_PYTHON_STATES = 2_000
 """The least limit after a violation for a version that cannot be compiled. It rises like VIOLATED_STATES."""
@@ -76,14 +81,20 @@ def compare_properties(pair: VersionPair, new: Result) -> tuple[tuple[ComparedPr
                 witnesses=False,
             )
         before = {prop.name: prop for prop in old.properties}
-        if is_larger or is_from_deep_search(new):
+        old_failures = {prop.name: prop for prop in old.violated if prop.trace}
+        is_out_of_reach = is_larger and is_simulated(new) and count_states(old) >= LARGE_STATES
+        is_out_of_reach &= searching.request.max_states is None
+        if is_out_of_reach:
+            before |= simulate_old(pair, [prop for prop in new.violated if prop.name not in old_failures])
+        elif is_larger or is_from_deep_search(new):
             before |= check_old_for_violations(pair, results, new)
-            before |= {prop.name: prop for prop in old.violated if prop.trace}
-    if not any(classify_outcome(before.get(prop.name), prop) in LOSSES for prop in new.violated):
-        searching.python_states = None  # the exit code is still open
-    else:
+        before |= old_failures
+    is_lost = any(classify_outcome(before.get(prop.name), prop) in LOSSES for prop in new.violated)
+    if is_lost:
         searching.detail_until = time.monotonic() + max(DETAIL_S, 2 * new.seconds)
-    if new.violated and old.states is not None:
+    else:
+        searching.python_states = None  # the exit code is still open
+    if new.violated and old.states is not None and not (is_lost and is_out_of_reach):
         with searching.phase("further violations"):
             further = _check_remaining(pair, new, max(DETAIL_STATES, old.states.distinct))
         results |= further
@@ -94,7 +105,7 @@ def compare_properties(pair: VersionPair, new: Result) -> tuple[tuple[ComparedPr
         }
         with searching.phase("old version"):
             before |= check_old_for_violations(pair, unsettled, new)
-        before |= {prop.name: prop for prop in old.violated if prop.trace}
+        before |= old_failures
     failure = pair.matcher.failure_invariant
     if (
         failure in before

@@ -1,10 +1,11 @@
 """Decides whether the old version has the violations that were found in the new one."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from checker.checking.selection import names_of
 from checker.lang.goals import list_goals
+from checker.lang.model import constants_of
 from checker.result.diagnostics import NoteCode
 from checker.result.difference import Difference, classify_outcome
 from checker.result.result import Evidence, PropertyResult, Result
@@ -29,8 +30,7 @@ def check_old_for_violations(
     the old version gets the same check as the new one did, with its own walks.
     """
     if (name := next(filter(results.__contains__, list_goals(pair.new.cls)), None)) is not None:
-        goal = list_goals(pair.old.cls).get(name)
-        return {} if goal is None else {name: pair.searching.check_goal(pair.old_model, name, goal)}
+        return simulate_old(pair, [results[name]])
     raised = pair.find_raised(new)
     if not is_from_deep_search(new):
         return check_old_to_same_depth(pair, results, raised)
@@ -45,6 +45,16 @@ def check_old_for_violations(
             )
             old[name] = result[name]
     return old
+
+
+def simulate_old(pair: VersionPair, violated: Iterable[PropertyResult]) -> dict[str, PropertyResult]:
+    """Give the old version the whole budget of the simulator for each violated property or goal that it has."""
+    goals, fixed = list_goals(pair.old.cls), constants_of(pair.new_model).keys() - pair.free
+    return {
+        prop.name: pair.searching.simulate(pair.old_model, prop, goals.get(prop.name), fixed)
+        for prop in violated
+        if prop.name in (*goals, *names_of(pair.declared[0]))
+    }
 
 
 def check_old_unbounded(
@@ -98,6 +108,12 @@ def list_exposed(pair: VersionPair, diff: Difference) -> tuple[str, ...]:
     own = pair.searching.check_each(pair.original.model, names, max_states=MAX_STATES)
     violated = {prop.name for prop in own.violated}
     return tuple(name for name in names if name not in violated)
+
+
+def is_simulated(result: Result) -> bool:
+    """True if the simulator of clusters found the result's violation."""
+    last = result.larger_bounds[-1] if result.violated and result.larger_bounds else None
+    return bool(last and last.outcome == "violated" and last.sample and last.sample.nodes)
 
 
 def is_from_deep_search(result: Result) -> bool:

@@ -328,12 +328,20 @@ class Searching:
         return result if result is not None and result.refuted else None
 
     @with_watchdog
-    def check_goal(self, model: Model[Any], name: str, goal: Goal) -> PropertyResult:
-        """Simulate a cluster for one goal."""
-        simulation, result = self.simulation(model, (), {name: goal}), None
+    def simulate(
+        self, model: Model[Any], prop: PropertyResult, goal: Goal | None, fixed: Collection[str]
+    ) -> PropertyResult:
+        """Simulate a cluster for a goal, or else an invariant, that the other version violates."""
+        names, goals = ((), {prop.name: goal}) if goal else ([prop.name], {})
+        simulation, result = self.simulation(model, names, goals, fixed), None
         with suppress(OutOfBudget):
-            result = simulation.run()
-        return simulation.list_goal_results()[0] if result is None else result.violated[0]
+            if (result := simulation.run(ignores_errors=not goal)) is None and not self.is_over():
+                result = simulation.run_long()
+        if result is not None or goal:
+            return simulation.list_goal_results()[0] if result is None else result.violated[0]
+        is_sampled = simulation.list_attempts() and not self.is_over()
+        verdict = Verdict(Evidence.SAMPLED if is_sampled else Evidence.UNKNOWN)
+        return PropertyResult(prop.name, prop.kind, prop.doc, verdict, "simulated", accepts_samples=True)
 
     @with_watchdog
     def walk(

@@ -5,9 +5,12 @@ import shlex
 
 import pytest
 
+from checker.checking.plan.simulation import Simulation
 from checker.lang.errors import SpecError
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Safety
+from checker.result.result import Evidence
+from checker.tools.diff import compared_properties
 from checker.tools.diff.versions import two_versions
 from tests.tools.diff.text_versions import apply_edits, compare, outcomes
 
@@ -405,3 +408,26 @@ def test_a_field_that_loses_durable_needs_a_crash(tmp_path):
     difference = compare(tmp_path, old, new, "Spec", ["done_is_stored_twice"])
     assert (difference.exit_code, difference.volatile) == (3, ("stored",))
     assert "-c crashes=1" in report(difference)
+
+
+@pytest.mark.parametrize(
+    ("quorum", "outcome", "evidence"),
+    [("3", "lost", Evidence.SAMPLED), ("1 + 1", "violated in both", Evidence.VIOLATED)],
+)
+@pytest.mark.usefixtures("small_budgets", "no_larger_systems")
+def test_a_simulated_violation_in_a_large_model_is_simulated_in_the_old_version(
+    tmp_path, monkeypatch, quorum, outcome, evidence
+):
+    monkeypatch.setattr(compared_properties, "LARGE_STATES", 1)
+    monkeypatch.setattr(Simulation.run, "__defaults__", (500,))
+    spec = apply_edits(
+        BACKUP,
+        ("@frozen\nclass Spec", "@tolerates(nodes=4)\n@frozen\nclass Spec"),
+        ("nodes: int = 3", "nodes: int = 2"),
+        ("lossy: bool = True\n    crashes: int = 1", ""),
+        ("> 1\n", "> self.nodes / 2\n"),
+        ("self.is_majority(self.acks | {self.me})", "len(self.acks) + 1 >= min(QUORUM, len(self.nodes))"),
+    )
+    old, new = (spec.replace("QUORUM", each) for each in (quorum, "2"))
+    prop = compare(tmp_path, old, new, "Spec", ["done_is_stored_twice"]).properties[0]
+    assert (prop.name, prop.outcome, prop.old.verdict.evidence) == ("done_is_stored_twice", outcome, evidence)
