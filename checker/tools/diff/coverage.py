@@ -161,12 +161,14 @@ def find_unrun(parts: Sequence[Part], instances: Iterable[Model[Any]], searching
         if not tracer.unrun or searching.is_over() or (is_cluster and has_crashes in simulated):
             continue  # the simulator raises the bounds, the crashes and the number of nodes by itself
         states = searching.request.max_states or (CLUSTER_STATES if is_cluster else MAX_STATES)
-        with suppress(QuorateError, OutOfBudget):  # the searches have reported any error that counts
-            watchdog = Watchdog(searching.left(), searching.request.stopped)
-            watchdog.run(partial(_explore, model, states, tracer, searching))
-            if is_cluster:
-                simulated.add(has_crashes)
+        if is_cluster:  # the simulator reaches most lines much sooner than a search
+            simulated.add(has_crashes)
+            with suppress(QuorateError, OutOfBudget):  # the searches have reported any error that counts
                 searching.simulation(model, (), {}).visit(tracer.installed, lambda: not tracer.unrun)
+        if tracer.unrun:
+            with suppress(QuorateError, OutOfBudget):
+                watchdog = Watchdog(searching.left(), searching.request.stopped)
+                watchdog.run(partial(_explore, model, states, tracer, searching))
     nodes = {part.node for part in parts if part in tracer.unrun}
     outermost = (
         part
