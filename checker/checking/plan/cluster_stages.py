@@ -141,7 +141,7 @@ class ClusterStages:
 
     def have_passed(self) -> bool:
         """Wait for the stages that have been started and not collected. True if none has met a violation or an error."""
-        for call in filter(None, [self._networks, self._simulation and (_simulate, *self._simulation)]):
+        for call in filter(None, [self._simulation and (_simulate, *self._simulation), self._networks]):
             if self.background.has_job(*call):
                 if (outcome := self.background.peek(*call)) is None or outcome.violation is not None:
                     return False

@@ -156,6 +156,7 @@ class _Ending(Ending):
         self.cluster, self._progress, cluster.may_leave = cluster, progress, True
         self._names = [cluster.names[node] for node in self.nodes]
         self._routine: dict[tuple[int, Any], tuple[Any, bool]] = {}  # for the last state of each node
+        self._reset: set[tuple[Any, Any]] = set()  # running timers that a message has set again
         self.name = next(iter(progress.goals), "")
         self._max_in_flight = MAX_IN_FLIGHT + len(list_in_flight(cluster.world))
 
@@ -461,10 +462,13 @@ class _Ending(Ending):
         self.steps += 1
         if self.cluster.is_ordered:
             message = self.cluster.list_link(message.sender, message.to)[0]
+        armed = {(message.to, x) for x in self.cluster.list_timers(self.cluster.names.index(message.to))}
         if not self.cluster.take(DELIVER, message):
             return ()
         steps = self.cluster.trace[-1].effects
-        return [(me, each.timer) for me, effects in steps for each in effects if isinstance(each, SetTimer)]
+        heard = [(me, each.timer) for me, effects in steps for each in effects if isinstance(each, SetTimer)]
+        self._reset.update(armed.intersection(heard))
+        return heard
 
     def list_timers(self, node: int) -> Sequence[Any]:
         """The spec's own actions count as timers of one node, unless they are faults."""
@@ -474,7 +478,7 @@ class _Ending(Ending):
         return [*due, *(action for action in others if not action.fault)]
 
     def is_routine(self, node: int, timer: Any) -> bool:
-        if isinstance(timer, Action):
+        if isinstance(timer, Action) or (self.cluster.names[node], timer) in self._reset:
             return False
         cluster = self.cluster
         length, world = len(cluster.trace), cluster.world

@@ -9,8 +9,9 @@ from typing import Any, Final, Literal, NoReturn
 from attrs import define, evolve, field, frozen
 
 from checker.checking.engines import TRIAL_STATES
-from checker.checking.plan.budgets import COMPARED_STEPS, PYTHON_COST, REACHABLE_STATES
+from checker.checking.plan.budgets import COMPARED_STEPS, HISTORY_STEPS, PYTHON_COST, REACHABLE_STATES
 from checker.checking.plan.larger_instances import list_sizes
+from checker.checking.plan.long_histories import LongHistories
 from checker.checking.plan.recheck import Check
 from checker.checking.plan.simulation import Simulation, can_simulate
 from checker.checking.plan.small_searches import search_uncompiled
@@ -336,6 +337,11 @@ class Searching:
         simulation, result = self.simulation(model, names, goals, fixed), None
         with suppress(OutOfBudget):
             if (result := simulation.run(ignores_errors=not goal)) is None and not self.is_over():
+                histories = LongHistories(
+                    model, names, {}, self._build_options(()), constants_of(model).keys() - fixed
+                )
+                result = histories.run(HISTORY_STEPS, ignores_errors=True)
+            if result is None and not self.is_over():
                 result = simulation.run_long()
         if result is not None or goal:
             return simulation.list_goal_results()[0] if result is None else result.violated[0]
