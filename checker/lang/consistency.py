@@ -13,11 +13,11 @@ from typing import Any, ClassVar, Never
 import attrs
 
 from checker.lang import operations, records, source
-from checker.lang.bounds import NEEDS_IDS
+from checker.lang.bounds import NEEDS_IDS, Between, NamesRequest
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError, snake_case
 from checker.lang.goals import find_id_field
-from checker.lang.hints import members, readable_hints, type_arguments
+from checker.lang.hints import field_hints, members, readable_hints, type_arguments
 from checker.lang.introspection import is_record_class, own_annotations, set_annotations, signature
 from checker.lang.model import always, final, sometimes
 from checker.lang.node_class import as_default
@@ -367,17 +367,36 @@ _WITHOUT_IDS = """\
 def _is_new_request(self, operations, command):
     return True"""
 
-_WITH_IDS = '''\
+_WITH_IDS = """\
     for index, operation in enumerate(operations):
         if identify(operation.request) == identify(value):
             return record_reply(operations, index, value)
     raise ValueError("a reply has an id that no request has had")
 def _is_new_request(self, operations, command):
-    return all(identify(operation.request) != identify(command) for operation in operations)
+    return all(identify(operation.request) != identify(command) for operation in operations)"""
+
+_IDS_ARE_USED_UP = '''\
 @final
 def request_ids_are_used_up(self, w):
     """Clients cannot make another request."""
     return not any(self._is_new_request(w.operations, command) for command in self.every(C))'''
+
+WAITS_FOR_CLIENTS = "waits_for_clients"
+"""The final predicate if the spec has one id. It only restates that a request beyond the bound is a way out of a deadlock."""
+
+_WAITS_FOR_CLIENTS = f'''\
+@final
+def {WAITS_FOR_CLIENTS}(self, w):
+    """Clients have made all their requests, and some node would accept another."""
+    return w.requests >= self.requests and any(
+        self.request(n, w.nodes[n], command) is not None
+        for n in w.nodes if n not in w.down for command in self.every(C)
+    )'''
+
+
+def _has_one_value(hint: Any) -> bool:
+    marks = getattr(hint, "__metadata__", ())
+    return NamesRequest() in marks and any(isinstance(x, Between) and x.low == x.high for x in marks)
 
 
 def _format_monitor(
@@ -395,6 +414,8 @@ def _format_monitor(
             yield indent(_ANSWERED.format(name=words, title=cls.__name__, cls=name), "    ")
     if not has_ids:
         return
+    has_one_id = all(_has_one_value(field_hints(cls)[ids[cls] or ""]) for cls in requests)
+    yield indent(_WAITS_FOR_CLIENTS if has_one_id else _IDS_ARE_USED_UP, "    ")
     yield "def identify(value):"
     *others, last = sorted(classes, key=lambda name: -len(classes[name].__mro__))
     for name in others:

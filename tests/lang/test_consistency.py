@@ -3,10 +3,12 @@
 from dataclasses import dataclass
 from itertools import chain, combinations, permutations, product
 from random import Random
+from typing import Annotated
 
 import pytest
 from quorate import (
     BaseNode,
+    Between,
     Causal,
     Linearizable,
     NodeId,
@@ -459,6 +461,42 @@ def test_states_are_equal_only_if_all_their_attributes_are(cls):
 def test_each_request_gets_an_id_whatever_the_largest_integer_is():
     few, enough = (check(Tickets(largest_int=n, duplicating=False), engine="python") for n in (0, 2))
     assert (few.states, few.warnings) == (enough.states, enough.warnings)
+
+
+OneId = RequestId[Annotated[int, Between(0, 0)]]
+
+
+@dataclass(frozen=True)
+class Knock:
+    id: OneId
+
+
+class Echo:
+    def apply(self, request: Knock) -> Knock:
+        return request
+
+
+class Porter(BaseNode, replies=Knock):
+    knocks: int = 0
+
+    @on_request
+    def knock(self, request: Knock):
+        if self.knocks < 3:
+            self.knocks += 1
+            self.reply(request)
+
+
+@frozen
+class Knocks(System[Porter]):
+    nodes: int = 1
+    atomic = Linearizable(Echo)
+
+
+def test_a_single_id_becomes_one_for_each_request_and_hides_no_deadlock():
+    assert check(Knocks(requests=2)).holds
+    result = check(Knocks())
+    assert result.refuted == ("deadlock_freedom",)
+    assert {each.request.id for each in result.violated[0].trace.steps[-1].state.operations} == {0, 1, 2}
 
 
 @dataclass(frozen=True)

@@ -132,6 +132,8 @@ class Simulation:
         self._settings = self._choose_settings(settings) if can_simulate(model) else []
         self._subjects: list[Subject] = []
         self._has_any_crashes, self._in_place = "crashes" in self._free, False
+        self.ignored_requests: Collection[str] = ()
+        """The names of classes of request that clients do not make."""
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
 
     def _choose_settings(self, settings: list[Setting]) -> list[Setting]:
@@ -387,6 +389,9 @@ class Simulation:
             with suppress(SpecError, CallError):
                 instance.spare_commands = self._instantiate(richer).list_commands()
         other = self._instantiate(duplicating) if duplicating else instance
+        if self.ignored_requests:
+            commands = [x for x in instance.list_commands() if type(x).__name__ not in self.ignored_requests]
+            instance.spare_commands = ()
         for each in (instance, other) if commands else ():
             each.limit_commands(commands)
         return Runs(instance, other, goals, lemmas, in_place=self._in_place)

@@ -16,6 +16,7 @@ from checker.frontend.methods import Method, find_method, steps_of
 from checker.frontend.references import MISSING, free_paths, lookup, member
 from checker.lang import source
 from checker.lang.bounds import Durability
+from checker.lang.consistency import is_monitor
 from checker.lang.errors import Location, SpecError
 from checker.lang.goals import list_goals
 from checker.lang.hints import field_hints, members, type_arguments
@@ -83,7 +84,10 @@ def _index_methods(cls: type[Any]) -> dict[str, Method]:
 def list_edits(old: StepCode, new: StepCode) -> tuple[ChangedMethod, ...]:
     """Return the functions, fields and constants of the steps that were themselves edited, added or removed."""
     same, edits = SameCode(), []
-    before, after = ({each.key: each for each in _list_definitions(code)} for code in (old, new))
+    before, after = (
+        {each.key: each for each in _list_definitions(code) if not is_monitor(each.value)}
+        for code in (old, new)
+    )
     classes = {owner for owner, _ in before} & {owner for owner, _ in after} | {""}
 
     def is_only_in(definition: _Definition, other: StepCode) -> bool:

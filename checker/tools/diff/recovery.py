@@ -64,7 +64,13 @@ def find_lost_recovery(
             )
             goals = {name: after[name] for name, count in endings.items() if count >= MIN_ENDINGS}
             reached = simulate(faultless, (), goals).screen_goals(STEPS)
-            optional += [name for name in goals if name not in reached]
+            missed = {name: goal for name, goal in goals.items() if name not in reached}
+            if missed and (added := _name_requests(new) - _name_requests(old)):
+                simulation = simulate(new.model, (), missed)  # a read does not do the work of a write
+                simulation.ignored_requests = added
+                kept = simulation.screen_goals(STEPS)
+                missed = {name: goal for name, goal in missed.items() if not kept.get(name)}
+            optional += missed
             for name in reached:
                 if (result := simulate(new.model, (), {name: after[name]}).run()) is not None:
                     evidence, verdict = f"reached in {endings[name]} endings", Verdict(Evidence.SAMPLED)
@@ -72,6 +78,11 @@ def find_lost_recovery(
                     lost = evolve(result.violated[0], doc=DOC, hints=())
                     return (ComparedProperty(name, "lost", held, lost), result), ()
     return None, tuple(optional)
+
+
+def _name_requests(declaration: Declaration) -> set[str]:
+    requests = members(type_arguments(type(declaration.model), NodeProtocol)[C])
+    return {getattr(each, "__name__", "") for each in requests}
 
 
 def _list_candidates(declaration: Declaration) -> Iterator[tuple[str, Goal]]:

@@ -23,6 +23,7 @@ from checker.frontend.equivalence.implication import OPERATORS, strengthens
 from checker.frontend.equivalence.same_code import SameCode, has_same_source
 from checker.frontend.methods import Method, calls_in
 from checker.frontend.references import MISSING, free_paths, lookup
+from checker.lang.consistency import WAITS_FOR_CLIENTS, is_monitor
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import all_type_arguments
 from checker.lang.model import constants_of
@@ -109,7 +110,8 @@ class PropertyMatcher:
     def match(self, name: str) -> Match:
         """Compare the property with this name. Deadlock freedom is defined by the `@final` predicates."""
         if name == DEADLOCK:
-            return self._match_group(self.old.final, self.new.final) if self.same_end() else Match.REWORDED
+            finals = _list_finals(self.old), _list_finals(self.new)
+            return self._match_group(*finals) if self.same_end() else Match.REWORDED
         if name == self.failure_invariant:
             return Match.REWORDED if self.weakened_assertions or not self.processes[1] else Match.SAME
         old, new = properties_of(self.old).get(name), properties_of(self.new).get(name)
@@ -338,3 +340,9 @@ class _Unread:
         raise TypeError("the field matters")
 
     __hash__ = None  # type: ignore[assignment]
+
+
+def _list_finals(version: Declaration) -> list[Property]:
+    """Leave out the generated predicate that only restates the bound on requests."""
+    has_generated = is_monitor(getattr(type(version.model), WAITS_FOR_CLIENTS, None))
+    return [prop for prop in version.final if not (has_generated and prop.name == WAITS_FOR_CLIENTS)]
