@@ -92,8 +92,11 @@ class TooManyIterations(BaseException):
 
 
 @contextmanager
-def limit_iterations(functions: Iterable[CodeType], most: int) -> Iterator[None]:
-    """Raise TooManyIterations once some functions have jumped or begun `most` times. Unlike time, that is the same everywhere."""
+def limit_iterations(functions: Iterable[CodeType], most: int) -> Iterator[Iterator[int]]:
+    """Raise TooManyIterations once some functions have jumped or begun `most` times. Unlike time, that is the same everywhere.
+
+    Yields the counter.
+    """
     monitoring, tool, jumps = sys.monitoring, _reserve_tool(), count()
     events = [
         (code, monitoring.get_local_events(tool, code)) for each in functions for code in nested_code(each)
@@ -108,7 +111,7 @@ def limit_iterations(functions: Iterable[CodeType], most: int) -> Iterator[None]
     try:
         for code, others in events:
             monitoring.set_local_events(tool, code, others | sum(counted))
-        yield
+        yield jumps
     finally:
         for code, others in events:
             monitoring.set_local_events(tool, code, others)

@@ -13,7 +13,7 @@ from typing import Any, ClassVar, Never
 import attrs
 
 from checker.lang import operations, records, source
-from checker.lang.bounds import NEEDS_IDS, Between, NamesRequest
+from checker.lang.bounds import NEEDS_IDS, Between, NamesRequest, RequestId
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError, snake_case
 from checker.lang.goals import find_id_field
@@ -250,6 +250,7 @@ def without_consistency_models(model: Any) -> Any:
     cls = type(model)
     members = {"__module__": cls.__module__, "__qualname__": cls.__qualname__, "__doc__": cls.__doc__}
     bare = records.frozen(type(cls.__name__, (cls,), members | dict.fromkeys(list_consistency_models(cls))))
+    setattr(bare, NEEDS_IDS, getattr(cls, NEEDS_IDS, False))  # its nodes get the same requests
     return bare(**{field.alias: getattr(model, field.name) for field in attrs.fields(cls) if field.init})
 
 
@@ -392,6 +393,13 @@ def {WAITS_FOR_CLIENTS}(self, w):
         self.request(n, w.nodes[n], command) is not None
         for n in w.nodes if n not in w.down for command in self.every(C)
     )'''
+
+
+def has_unlimited_ids(cls: type[Any]) -> bool:
+    """False if a model's requests have ids of which the checker cannot supply more."""
+    requests = members(type_arguments(cls, Cluster)[C])
+    hints = [field_hints(each)[name] for each in requests if (name := find_id_field(cls, each))]
+    return all(hint == RequestId[int] or _has_one_value(hint) for hint in hints)
 
 
 def _has_one_value(hint: Any) -> bool:

@@ -69,9 +69,11 @@ def _is_listed(prefix: tuple[Flags, Any], prefixes: list[tuple[Flags, Any]]) -> 
 
 def _is_subsumed(prefix: tuple[Flags, Any], prefixes: list[tuple[Flags, Any]], answered: Flags) -> bool:
     """True if a listed prefix has the same state, and lacks at most some pending operations, which nothing must follow."""
+    if _includes(answered, prefix[0]):
+        return _is_listed(prefix, prefixes)  # the same, but faster
     return any(
-        all(flag == prefix[0][index] or not (flag or answered[index]) for index, flag in enumerate(taken))
-        and state._equals(prefix[1])
+        state._equals(prefix[1])
+        and all(flag == prefix[0][index] or not (flag or answered[index]) for index, flag in enumerate(taken))
         for taken, state in prefixes
     )
 

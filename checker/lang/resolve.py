@@ -293,7 +293,7 @@ class Resolver:
     def _int(self, marks: tuple[Any, ...], use: _Use) -> IntType:
         place = use.place
         bounds = [mark for mark in marks if isinstance(mark, Between)]
-        is_open = all(mark.low == mark.high for mark in bounds)  # the spec does not choose among ids
+        is_open = NamesRequest() in marks and all(mark.low == mark.high for mark in bounds)
         if use.sampled and use.enumerated and not bounds:  # a node may store or send larger numbers
             smallest = self._constants[SMALLEST_INT]
             bounds = [
@@ -310,10 +310,12 @@ class Resolver:
                     instead="Swap the bounds, or widen them.",
                     at=place.where(),
                 )
-            if NamesRequest() in marks and all(mark.low == mark.high for mark in bounds):
+            if is_open and all(mark.low == mark.high for mark in bounds):
                 high += self._constants.get(EXTRA_IDS, 0)
-            if NamesRequest() in marks and is_open and self._meanings.needs_ids:
-                high = max(high, low + self._constants["requests"] - 1)
+            if is_open and self._meanings.needs_ids and self._needs_more_ids(low, high):
+                # The bound names the constant, so that a proof for any number of requests covers all ids.
+                high = low + self._constants["requests"] - 1
+                bounds = [Between(low, f"requests + {low - 1}" if low > 0 else f"requests - {1 - low}")]
             return IntType(low, high, _bounds_text(bounds))
         if not use.bounded:
             return IntType(None, None)
@@ -323,6 +325,10 @@ class Resolver:
             )
             raise _unbounded_error("type/unbounded-int", "an `int` without bounds", instead, use)
         return self.guesses.integers(use.seen, is_key=use.is_key)
+
+    def _needs_more_ids(self, low: int, high: int) -> bool:
+        requests: int = self._constants["requests"]
+        return requests > high - low + 1 or requests == high - low + 1 == 1
 
     def _text(self, use: _Use) -> EnumType:
         rewrite = self.guesses.rewrite_strings if self.guesses else set
@@ -335,10 +341,7 @@ class Resolver:
                 "type/unbounded-str", "a `str`", 'List the strings: Literal["a", "b"].', use
             )
         strings = use.seen.strings
-        if strings <= {
-            "",
-            *letters,
-        }:  # it seems to hold what clients send, and each new string costs a restart
+        if not strings.isdisjoint(letters):  # it holds what clients send, and each new one costs a restart
             strings = strings | {*letters}
         guess = Guess.OPEN if len(strings) < MAX_STRINGS else Guess.CAPPED
         return EnumType(text_class(rewrite(strings) or [""]), guess)

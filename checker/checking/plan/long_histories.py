@@ -19,7 +19,7 @@ from checker.checking.plan.simulation import Simulation, Subject
 from checker.engine.simulation.runs import Runs
 from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED, choose_sample_strings
 from checker.lang.cluster import Cluster
-from checker.lang.consistency import list_consistency_models
+from checker.lang.consistency import has_unlimited_ids, list_consistency_models
 from checker.lang.goals import Goal, find_id_field
 from checker.lang.hints import members, type_arguments
 from checker.lang.plain import build, field_names
@@ -38,7 +38,7 @@ class LongHistories(Simulation):
         values = tuple(
             (name, max(HISTORY_REQUESTS, getattr(model, name))) for name in names if name in self._free
         )
-        if not (values and "requests" in self._free):
+        if not (values and "requests" in self._free and has_unlimited_ids(type(model))):
             return []
         base = min((each for each in settings if each.is_meant), key=lambda each: abs(each.nodes - 3))
         self._commands = self._instantiate(raise_bounds(model, base.constants) or model).list_commands()

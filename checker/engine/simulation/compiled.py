@@ -32,8 +32,7 @@ from checker.engine.native.layout.layouts import Layouts
 from checker.engine.native.layout.shapes import WORD
 from checker.engine.simulation import compiled_steps, library
 from checker.engine.simulation.cluster import CRASH, REQUEST, RESTART, SimulatedModel, Taken, list_in_flight
-from checker.engine.simulation.in_place import Watch
-from checker.engine.simulation.network import FEW_REQUESTS
+from checker.engine.simulation.in_place import FEW_REQUESTS, Watch
 from checker.frontend.declared import Declaration
 from checker.frontend.reader import declare_written
 from checker.lang.cluster import Cluster

@@ -45,6 +45,10 @@ def can_run_in_place(model: Any) -> bool:
     )
 
 
+FEW_REQUESTS = 12
+"""Invariants take longer as the state grows. So a run with more requests than this evaluates them ever more rarely."""
+
+
 class Watch:
     """What the runs of an instance must evaluate, and which attributes that code may read."""
 
@@ -57,8 +61,9 @@ class Watch:
         self.sees_steps = bool(self.step_properties or self.boundary)
         self.remembers = cls.remember is not Cluster.remember
         self.guards_timers = cls.may_fire is not Cluster.may_fire
+        is_long = instance.model.requests > FEW_REQUESTS  # a long history is checked once, at its end
         self.invariants = [
-            (_skip_known_histories(holds), frozenset(["operations"]))
+            (_skip_known_histories(holds), frozenset(() if is_long else ["operations"]))
             if hasattr(holds, DECLARED)
             else (holds, frozenset(find_reads(declaration, holds)))
             for holds in invariants

@@ -20,7 +20,7 @@ from checker.engine.simulation.cluster import (
     SimulatedModel,
     Taken,
 )
-from checker.engine.simulation.in_place import InPlaceSteps, Watch
+from checker.engine.simulation.in_place import FEW_REQUESTS, InPlaceSteps, Watch
 from checker.engine.simulation.library import Outcome, Setup, Step, Totals, allocate, find_schedulers
 from checker.engine.simulation.scheduler import Run
 from checker.lang.system_cluster import LOSE_DISK, TICK
@@ -30,9 +30,6 @@ if TYPE_CHECKING:
 
 SPARE_REQUESTS = 2
 """How many of its requests a haunted run leaves to its forks, unless it has few."""
-
-FEW_REQUESTS = 12
-"""Invariants take longer as the state grows. So a run with more requests than this evaluates them ever more rarely."""
 
 _AT_NODE = {Step.CRASH: CRASH, Step.RESTART: RESTART, Step.LOSE_DISK: LOSE_DISK}
 

@@ -9,18 +9,19 @@ Node classes take most of their steps in place: at first in CPython, and then co
 states, for an ending or a lemma, use the model's actions, and so does every finding from then on.
 """
 
+import sys
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import partial
 from random import Random
 from typing import NamedTuple
 
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, SimulatedModel, Trace, Violated
 from checker.engine.simulation.compilation import Compilation
-from checker.engine.simulation.in_place import InPlaceSteps, Watch
+from checker.engine.simulation.in_place import FEW_REQUESTS, InPlaceSteps, Watch
 from checker.engine.simulation.library import Outcome, find_schedulers
-from checker.engine.simulation.network import FEW_REQUESTS, Network, Suspect
+from checker.engine.simulation.network import Network, Suspect
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
 from checker.engine.simulation.scheduler import (
     CROWD,
@@ -37,7 +38,10 @@ from checker.engine.simulation.scheduler import (
     draw_succession,
 )
 from checker.engine.simulation.shortening import drop_duplicates, repeat, reproduce, shorten
+from checker.frontend.code_tracer import TooManyIterations, limit_iterations
 from checker.frontend.declared import Property
+from checker.lang import operations
+from checker.lang.consistency import list_consistency_models
 from checker.lang.goals import Goal
 
 LEMMA_STATES, LEMMA_BRANCHES, ERROR_BRANCHES = 2, 3, 40
@@ -77,6 +81,13 @@ HAUNTED_RUNS = 0.3
 SUCCESSION_SHARE = 0.2
 """The steps for successions of leaders, as a share of the other steps in place. They come on top of the budget."""
 
+FREE_ITERATIONS, MAX_ITERATIONS, ITERATIONS_PER_STEP = 50_000, 500_000, 500
+"""How many iterations CPython may spend on the histories of a run for free, and at most; and how many then cost a step."""
+
+_CHECKERS = [
+    x.__code__ for x in vars(operations).values() if getattr(x, "__module__", "") == operations.__name__
+]
+
 MAX_SETBACKS = 4
 """Maximum number of exceptions that are followed up, and of traces that turn out to need a duplicate."""
 
@@ -115,6 +126,8 @@ class Runs:
         self._watch = Watch(instance) if in_place and schedulers else None
         self._network = Network(self._watch) if self._watch else None
         self.compilation = Compilation(instance)
+        monitors = list_consistency_models(type(instance.declaration.model)).values()
+        self._checkers = _CHECKERS if monitors and all(x.checks_long_histories for x in monitors) else []
         self._last_batch: _Batch | None = None
         self._retry: _Batch | None = None
         self._early: tuple[int, Violated | Stalled] | None = None  # with the whole steps before its run
@@ -143,6 +156,27 @@ class Runs:
         return WHOLE_SHARE_WITH_GOALS if self._goals or self._lemmas else WHOLE_SHARE
 
     def take(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
+        """Take the next run, or several compiled ones.
+
+        Checking a history may take exponential time. So a slow check counts against the budget, and a slower one ends its run.
+        """
+        if not self._checkers:
+            return self._take(seed, is_suspect=is_suspect)
+        with limit_iterations(self._checkers, MAX_ITERATIONS) as iterations:
+            try:
+                return self._take(seed, is_suspect=is_suspect)
+            except TooManyIterations:
+                return None
+            finally:
+                steps = max(0, next(iterations) - FREE_ITERATIONS) // ITERATIONS_PER_STEP
+                self._charge(steps, 1)
+                self._whole_steps += 0 if self._watch else steps
+
+    def _lift_limit(self) -> AbstractContextManager[object]:
+        """A finding must not be lost because it is slow to confirm."""
+        return limit_iterations(self._checkers, sys.maxsize) if self._checkers else nullcontext()
+
+    def _take(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
         """Take the next run, or several compiled ones."""
         turn, finding = self._early or (self._whole_steps, None)
         if self._watch and turn > self._whole_share * self.cost and not self.compilation.is_building:
@@ -188,7 +222,8 @@ class Runs:
         try:
             return self._play(instance, random, styles, has_ending=has_ending)
         except Violated as violation:
-            return self._follow_up(instance, violation, random)
+            with self._lift_limit():
+                return self._follow_up(instance, violation, random)
         finally:
             self._last = max(TURNS[0], instance.steps - steps)
             self._whole_steps += self._last
@@ -213,7 +248,8 @@ class Runs:
         try:
             self._play_in_place(instance, (), run, Random(seed), is_haunted=is_haunted)
         except Violated as violation:
-            return self._follow_up(instance, violation, random)
+            with self._lift_limit():
+                return self._follow_up(instance, violation, random)
         finally:
             if is_succession:
                 self._succession_cost += self._in_place_cost - before
@@ -245,7 +281,8 @@ class Runs:
         elif compiled and suspect.outcome is Outcome.ESCAPED:
             self._finish_escaped(instance, suspect, random)
         else:
-            self._repeat(instance, prefix, suspect)
+            with self._lift_limit():
+                self._repeat(instance, prefix, suspect)
             if compiled:
                 self.compilation.count_false_alarm()
 

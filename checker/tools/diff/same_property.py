@@ -23,7 +23,7 @@ from checker.frontend.equivalence.implication import OPERATORS, strengthens
 from checker.frontend.equivalence.same_code import SameCode, has_same_source
 from checker.frontend.methods import Method, calls_in
 from checker.frontend.references import MISSING, free_paths, lookup
-from checker.lang.consistency import WAITS_FOR_CLIENTS, is_monitor
+from checker.lang.consistency import WAITS_FOR_CLIENTS, is_monitor, list_consistency_models
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import all_type_arguments
 from checker.lang.model import constants_of
@@ -133,6 +133,8 @@ class PropertyMatcher:
         old, new = Footprint(self.old, prop.name), Footprint(self.new, prop.name)
         if old.incomplete or not (old.methods and new.methods):
             return False
+        if prop.name in list_consistency_models(type(self.old.model)):
+            return False  # the declaration also decides which replies are recorded
         before, after = old.methods[0], new.methods[0]
         if any(hasattr(each.function, "__wrapped__") for each in (before, after)):
             return False  # a decorator may do anything with the result
