@@ -21,7 +21,7 @@ from checker.frontend.constants import constant_fault, defaults_of
 from checker.frontend.declared import Declaration
 from checker.frontend.parameters import Parameter
 from checker.frontend.reader import declare_written
-from checker.lang.bounds import EXTRA_IDS, SAMPLE_CONSTANTS, Between
+from checker.lang.bounds import EXTRA_IDS, NEEDS_IDS, SAMPLE_CONSTANTS, Between
 from checker.lang.cluster import Cluster
 from checker.lang.errors import QuorateError
 from checker.lang.hints import memoize
@@ -43,6 +43,9 @@ OPENING_NODES = 3
 
 EXTRA_ID_COUNT = 29
 """How many more values a `RequestId` gets if its type has only one. That leaves room for a letter as the value."""
+
+REQUESTS_WITH_IDS = 26
+"""The number of requests if a consistency model needs an id for each. That also leaves room for the values."""
 
 MAX_COMMANDS = 1000
 """Maximum number of different requests. Each view filters them all, for each node."""
@@ -83,6 +86,10 @@ def lift_bounds(model: Model[Any], chosen: Collection[str]) -> dict[str, int]:
     uses = {name: use for name, use in uses.items() if use is not Use.STATE or name not in used}
     has_ids = any(use is Use.REQUESTS and name != "requests" for name, use in uses.items())
     bounds = lift(model, uses, UNBOUNDED, LISTED if has_ids else UNBOUNDED)
+    if "requests" in bounds and getattr(model, NEEDS_IDS, False):
+        more = set_bounds(model, {"requests": bounds["requests"]})
+        if find_command_type(more) != find_command_type(model):  # each request has an id of its own
+            bounds["requests"] = REQUESTS_WITH_IDS
     if find_command_type(set_bounds(model, {EXTRA_IDS: 1})) != find_command_type(model):
         bounds[EXTRA_IDS] = EXTRA_ID_COUNT
     choices, room = [name for name, use in uses.items() if use is Use.CHOICE], MAX_COMMANDS

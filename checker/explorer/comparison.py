@@ -6,7 +6,7 @@ from typing import Any
 from attrs import NOTHING
 
 from checker.explorer.bounds import set_bounds
-from checker.explorer.divergence import find_divergence, list_differing_methods
+from checker.explorer.divergence import align_states, find_divergence, list_differing_methods
 from checker.explorer.indicators import build_indicators
 from checker.explorer.simulator import Execution, RefusedStep, Simulator, TraceState
 from checker.explorer.view import build_frame
@@ -15,6 +15,7 @@ from checker.frontend.display.changes import ABSENT, changes
 from checker.frontend.display.show import show
 from checker.lang.errors import CallError
 from checker.lang.model import Model, constants_of, identify
+from checker.lang.node_handlers import parts_of
 from checker.library.discovery import is_broken, is_path, variant_of, with_variants
 
 MAX_DIFFERENCES = 12
@@ -33,6 +34,7 @@ def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
     other = build(())
     # A helper that only one of them has changes no step, unless an overriding method calls it.
     overrides = any(all(pair) for pair in list_differing_methods(simulator, other).values())
+    overrides |= parts_of(type(simulator.model)) != parts_of(cls)
     if overrides or simulator.system.action_names != other.system.action_names:
         return other
     ours, theirs = (defaults_of(each) for each in (type(simulator.model), cls))
@@ -105,7 +107,7 @@ def _find_first_difference(
 ) -> dict[str, Any] | None:
     """Return the first step after which the two models' states differ, with the differences."""
     for index, pair in enumerate(zip(states, execution.states, strict=False)):
-        ours, theirs = (state.state for state in pair)
+        ours, theirs = align_states(simulator, pair[0].state, other, pair[1].state)
         if simulator.system.declaration.tabulation is not None:  # only the shared states are values
             ours, theirs = simulator.system.processes.visible(ours), other.system.processes.visible(theirs)
         if type(ours) is not type(theirs):

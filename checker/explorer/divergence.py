@@ -24,7 +24,9 @@ from checker.frontend.display.show import show
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
+from checker.lang.node_handlers import parts_of
 from checker.lang.tracing import call_traced
+from checker.tools.diff.counterparts import pair_classes, translate
 
 MAX_LINES = 4
 """Maximum number of lines shown of a method's body."""
@@ -90,8 +92,9 @@ def _find_step(
     own: Simulator, states: Sequence[TraceState], other: Simulator, replay: Execution
 ) -> int | None:
     for index, (ours, theirs) in enumerate(zip(states, replay.states, strict=False)):
-        has_same_type = type(ours.state) is type(theirs.state)
-        if has_same_type and ours.state != theirs.state:
+        left, right = align_states(own, ours.state, other, theirs.state)
+        has_same_type = type(left) is type(right)
+        if has_same_type and left != right:
             return index
         if not has_same_type and _format_state(own, ours) != _format_state(other, theirs):
             if index == 0:
@@ -100,12 +103,23 @@ def _find_step(
     return None if replay.refused is None else replay.refused.step
 
 
+def align_states(own: Simulator, ours: Any, other: Simulator, theirs: Any) -> tuple[Any, Any]:
+    """Return two states so that they can be compared: a variant's node becomes one of the class that it derives from."""
+    if not parts_of(type(own.model)):
+        return ours, theirs
+    types = own.system.declaration.state, other.system.declaration.state
+    forth, back = pair_classes(*reversed(types)), pair_classes(*types)
+    with suppress(Exception):  # a variant may have values that its base lacks
+        return (translate(ours, forth), theirs) if len(forth) > len(back) else (ours, translate(theirs, back))
+    return ours, theirs
+
+
 def _format_state(simulator: Simulator, state: TraceState) -> str:
     return show(simulator.system.processes.visible(state.state))
 
 
 def list_differing_methods(own: Simulator, other: Simulator) -> dict[str, list[Function | None]]:
-    """Return the methods that the models do not share, other than properties and drawing hooks."""
+    """Return the methods that the models or their node classes do not share, other than properties and drawing hooks."""
     classes, ignored = [], set(DRAWING_HOOKS)
     for simulator in (own, other):
         declaration = simulator.system.declaration
@@ -114,13 +128,29 @@ def list_differing_methods(own: Simulator, other: Simulator) -> dict[str, list[F
         ignored |= picture_hooks(classes[-1])
         ignored |= {each.name for each in (*declaration.properties, *declaration.lemmas)}
         ignored |= {each.name for each in declaration.temporal}
-    names = dict.fromkeys(name for cls in classes for base in cls.__mro__ for name in vars(base))
+    methods = _pair_methods(classes, "", ignored)
+    for parts in zip(*map(parts_of, classes), strict=False):
+        nodes = [part.code for part in parts]
+        methods |= _pair_methods(nodes, f"{min(nodes, key=lambda cls: len(cls.__mro__)).__name__}.", ())
+    return methods
+
+
+def _pair_methods(
+    classes: Sequence[type[Any]], prefix: str, ignored: Collection[str]
+) -> dict[str, list[Function | None]]:
+    """Generated methods are left out, since they differ whenever the node classes do."""
+    bases = (base for cls in classes for base in cls.__mro__)
+    names = dict.fromkeys(name for base in bases for name in vars(base))
     pairs = {
-        name: [_find_method(cls, name) for cls in classes]
+        prefix + name: [_find_method(cls, name) for cls in classes]
         for name in names
         if not name.startswith("__") and name not in ignored
     }
-    return {name: pair for name, pair in pairs.items() if pair[0] is not pair[1]}
+    return {
+        name: pair
+        for name, pair in pairs.items()
+        if pair[0] is not pair[1] and not any(x and x.__code__.co_filename.startswith("<nodes") for x in pair)
+    }
 
 
 def _find_method(cls: type[Any], name: str) -> Function | None:

@@ -15,9 +15,10 @@ from checker.explorer.simulator import Simulator, TraceState, encode_step, fold
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError
-from checker.lang.protocol import Send
 from checker.lang.world import Asking, Copy, Firing, Outgoing, Packet, Starting
-from checker.result.codec import encode
+
+MAX_EFFECTS = 100
+"""The number of positions that an `Outgoing` can name."""
 
 LOSSY_ACTIONS = frozenset({"network_loses", "node_crashes_while_sending"})
 """Cluster actions that are lossy variants of other steps. They are too numerous to get buttons."""
@@ -54,9 +55,8 @@ def lose_message(
     simulator: Simulator, states: Sequence[TraceState], packet: Packet[Any, Any]
 ) -> tuple[NamedStep, ...]:
     """Return the steps of the trace in which `packet` is lost; raise CallError if the network is reliable."""
-    model = simulator.drawing
     actions = {action.name: action for action in simulator.system.declaration.actions}
-    if not isinstance(model, Cluster) or "network_loses" not in actions:
+    if not isinstance(simulator.model, Cluster) or "network_loses" not in actions:
         raise CallError(
             "explore/no-loss",
             "no message is lost in this model",
@@ -65,33 +65,26 @@ def lose_message(
         )
     index = _date_messages(states).get(packet, len(states) - 1)
     steps = [state.taken for state in states]
+    state = states[index]
     if index == 0:
-        source = simulator.system.declaration.initial[0]
-        lost = next(
-            outgoing
-            for outgoing in model.first_sends()
-            if isinstance(outgoing, Outgoing)
-            and outgoing.sender == packet.sender
-            and outgoing.to == packet.to
-        )
-        kind = source.parameters[0].type
-        arguments = steps[0][1]
-        before = arguments["lost"]["#set"]
-        steps[0] = (source.name, {"lost": {"#set": [*before, *encode(frozenset({lost}), kind)["#set"]]}})
-        return tuple(steps)
-    state, world = states[index], states[index - 1].state
-    trigger, already_lost = _find_trigger(state)
-    _world, _node, (_local, effects) = model.begun_step(world, trigger)
-    lost = next(
-        outgoing
-        for outgoing in model.would_send(world, trigger)
-        if isinstance(outgoing, Outgoing)
-        and outgoing.to == packet.to
-        and outgoing not in already_lost
-        and effects[outgoing.place] == Send(packet.to, packet.message)
+        action = next(x for x in simulator.system.declaration.initial if x.name == state.action_name)
+        *arguments, already_lost = state.arguments
+    else:
+        action, (trigger, already_lost) = actions["network_loses"], _find_trigger(state)
+        arguments = [trigger]
+    copies = dict(iter_in_flight(state.state)).get(packet, 0)
+    # Only the model knows which of a step's effects has sent the packet, so each position is tried.
+    for place in range(MAX_EFFECTS):
+        lost = already_lost | {Outgoing(packet.sender, place, packet.to)}
+        steps[index] = encode_step(action, (*arguments, lost))
+        after = simulator.follow(steps[: index + 1]).states[index:]
+        if after and dict(iter_in_flight(after[0].state)).get(packet, 0) < copies:
+            return tuple(steps)
+    raise CallError(
+        "explore/no-loss",
+        f"{show(packet)} is not in flight",
+        instead="Choose a message of the current state.",
     )
-    steps[index] = encode_step(actions["network_loses"], (trigger, already_lost | {lost}))
-    return tuple(steps)
 
 
 def _find_trigger(state: TraceState) -> tuple[Any, frozenset[Any]]:
