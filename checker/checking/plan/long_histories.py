@@ -54,10 +54,8 @@ class LongHistories(Simulation):
     def _number(self, model: Any, command: Any, number: int) -> Any:
         """Return a command with the id and the values of a position in the history."""
         cls, record = type(model), type(command)
-        fields, given = (
-            _list_value_fields(cls),
-            {name: getattr(command, name) for name in field_names(record)},
-        )
+        fields = _list_value_fields(cls)
+        given = {name: getattr(command, name) for name in field_names(record)}
         for name, value in given.items():
             if name == find_id_field(cls, record):
                 given[name] = number + min(getattr(x, name) for x in self._commands if type(x) is record)
