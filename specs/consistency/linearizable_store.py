@@ -69,6 +69,9 @@ class Memory:
             return self, self.values[request.key]
         return Memory(self.values.set(request.key, request.value)), request.value
 
+    def _observe(self, reply: Position | None) -> Position | None:
+        return reply
+
     def _equals(self, other: Memory) -> bool:
         return self == other
 

@@ -71,6 +71,9 @@ MIN_EFFORT, EFFORT_PER_STATE, RAISED_EFFORT = 10_000, 40, 60_000
 or the spec declares some. A model whose own instance takes the first number counts as large.
 """
 
+SMALL_STATES = 2_000
+"""A first search of this many states earns the full budgets, so the stages can start before their number is known."""
+
 # -- exhaustive searches of larger instances --
 
 MULTIPLE, MIN_STATES = 4, 200_000

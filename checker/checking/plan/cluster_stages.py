@@ -130,14 +130,20 @@ class ClusterStages:
     _networks: tuple[Any, ...] = ()
 
     def start(self, states: int) -> None:
-        """Start both stages, in proportion to the `states` of the first search, and as if that reached every `sometimes`."""
+        """Start both stages, as if the first search had these `states` and reached every `sometimes`.
+
+        They start again if it turns out to be small, because their budgets are in proportion to it.
+        """
+        self._states = states if states < budgets.SMALL_STATES else budgets.FIRST_STATES
         properties = [prop for prop in self.recheck.first.properties if prop.kind != "sometimes"]
-        self._states = states
-        self._simulation, self._networks = self._plan_simulation(), self._plan_networks(properties)
-        if self._simulation:
-            self.background.start(_simulate, *self._simulation, is_finding=lambda x: x.violation is not None)
-        if self._networks:
-            self.background.start(*self._networks)
+        if (simulation := self._plan_simulation()) and simulation != self._simulation:
+            self._simulation = simulation
+            self.background.cancel(_simulate)
+            self.background.start(_simulate, *simulation, is_finding=lambda x: x.violation is not None)
+        if (networks := self._plan_networks(properties)) and networks != self._networks:
+            self._networks = networks
+            self.background.cancel(networks[0])
+            self.background.start(*networks)
 
     def have_passed(self) -> bool:
         """Wait for the stages that have been started and not collected. True if none has met a violation or an error."""

@@ -107,9 +107,8 @@ def check_by_plan(
         if first.states is None or not (is_cut or _has_passed(first)):
             return first
         with timed("recheck"):
-            if plan is None:
-                plan = _Plan.of(check, first, search, background, free, announce)
-                plan.cluster.start(first.states.distinct)
+            plan = plan or _Plan.of(check, first, search, background, free, announce)
+            plan.cluster.start(first.states.distinct)
             return plan.result()
 
 
