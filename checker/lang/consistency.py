@@ -81,8 +81,8 @@ class Linearizable(Consistency):
       variant.
     - Each class of request must get a reply in some behaviour, or the check would be empty. That is a generated
       property such as `read_is_answered`. Set it to None if the request never gets one.
-    - The simulator makes nine requests, or five for `Causal`. Each gets an id of its own, unless you bound
-      the `RequestId` to several values.
+    - The simulator makes nine requests, or 24 in its long histories, and five for `Causal`. Each gets an id of its own,
+      unless you bound the `RequestId` to several values.
     - `quorate cluster torture` checks the replies of real nodes too; for `Causal`, only the first seven.
     """
 

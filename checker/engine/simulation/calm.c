@@ -152,6 +152,14 @@ enum { TIMEOUTS = 4 };    /* that each leader gets to be elected and to replicat
 static const double CUT_SHORT[] = { 0.9, 0.8, 0.35 };    /* the first, second and any later leader is cut off */
 static const double RETURNS = 0.7;                       /* the leader before the last returns */
 
+/* Returns the highest serial number among the held messages, or 0. */
+static int find_latest_held(const Run *r)
+{
+    int latest = 0;
+    for (int i = 0; i < r->held.length; i++) latest = greatest(latest, r->held.item[i].serial);
+    return latest;
+}
+
 /* A former leader may not stand again until it has heard of its successor, whose first message has no value yet. */
 static void depose(Run *r, int successor, int since)
 {
@@ -204,8 +212,7 @@ static void play_succession(Run *r, const Options *options)
         int next = returns ? previous : (r->driver + 1 + below(r, greatest(1, size - 1))) % size;
         previous = r->driver, r->driver = nodes[0] = next;
         if (number > 1) depose(r, previous, since);
-        since = 0;
-        for (int i = 0; i < r->held.length; i++) since = greatest(since, r->held.item[i].serial);
+        since = find_latest_held(r);
         shuffle(r, nodes + 1, list_members(all_nodes(r) & ~only(next), nodes + 1));
         if (number == 1) put_last(r->group, nodes + 1, size - 1);    /* it must not hear of the first value */
         bool is_cut_short = chance(r, CUT_SHORT[least(number, 2)]);
@@ -247,10 +254,10 @@ static void play_isolation(Run *r, const Options *options)
     r->driver = below(r, size);
     collect(r);
     for (int reigns = options->turns[below(r, options->turn_count)]; reigns && size > 1; reigns--) {
-        int former = r->driver, since = 0;
+        int former = r->driver;
         r->group = all_nodes(r);
         serve(r);
-        for (int i = 0; i < r->held.length; i++) since = greatest(since, r->held.item[i].serial);
+        int since = find_latest_held(r);
         int count = list_members(all_nodes(r) & ~only(former), nodes);
         shuffle(r, nodes, count);
         r->driver = nodes[0], r->group = as_set(nodes, least(count, size / 2 + 1));
