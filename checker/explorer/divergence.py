@@ -20,13 +20,13 @@ from attrs import field, frozen
 
 from checker.engine.why.named_steps import decode_arguments, find_action
 from checker.explorer.simulator import Execution, Simulator, TraceState
+from checker.frontend.counterparts import pair_classes, translate
 from checker.frontend.display.show import show
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
 from checker.lang.node_handlers import parts_of
 from checker.lang.tracing import call_traced
-from checker.tools.diff.counterparts import pair_classes, translate
 
 MAX_LINES = 4
 """Maximum number of lines shown of a method's body."""

@@ -16,12 +16,12 @@ from checker.engine.reference.projection import Graph, TooLarge, shared_fields, 
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import State
 from checker.engine.temporal.alphabet import Letters
+from checker.frontend.counterparts import Counterparts, translate
 from checker.frontend.declared import Action, Declaration
 from checker.frontend.definitions import definition
 from checker.lang.errors import SpecError
 from checker.lang.temporal import Fair, Pattern, Taken
 from checker.lang.wrappers import as_written
-from checker.tools.diff.counterparts import Counterparts, translate
 
 MAX_STATES = 5_000
 """Maximum number of states of each version to expand, in Python."""

@@ -14,6 +14,7 @@ import attrs
 from checker.engine.reference.projection import Graph, TooLarge, shared_fields
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import State
+from checker.frontend.counterparts import field_names_in
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import ProcessView
 from checker.frontend.display.show import show
@@ -22,7 +23,6 @@ from checker.lang.errors import SpecError
 from checker.lang.values import Map
 from checker.result.exploration import Move
 from checker.result.result import Result
-from checker.tools.diff.counterparts import field_names_in
 from checker.tools.diff.fairness import Renaming
 from checker.tools.diff.written import state_type
 

@@ -19,6 +19,7 @@ from checker.engine.search.search import DEADLOCK
 from checker.engine.temporal.claims import action_fairness
 from checker.engine.temporal.refinement.abstract import abstract_of
 from checker.engine.why.explain import explain_false, explain_step
+from checker.frontend.counterparts import convert_record, pair_classes, translate
 from checker.frontend.declared import Action, Declaration, Fairness, Property, Refinement, Temporal
 from checker.frontend.display.show import show
 from checker.frontend.equivalence.same_code import SameCode
@@ -37,7 +38,6 @@ from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, co
 from checker.lang.world import SystemWorld
 from checker.result.exploration import Move
 from checker.result.result import Evidence, PropertyResult, Verdict
-from checker.tools.diff.counterparts import convert_record, pair_classes, translate
 from checker.tools.diff.fairness import InheritedSteps, fairness_of
 from checker.tools.diff.footprint import Footprint
 from checker.tools.diff.rewriting import Draft, derived, renamed, with_environment

@@ -18,6 +18,7 @@ import attrs
 from checker import lang
 from checker.engine.search.search import DEADLOCK
 from checker.engine.temporal.refinement.abstract import abstract_of
+from checker.frontend.counterparts import pair_classes, pair_node_classes, translate
 from checker.frontend.declared import Declaration, Property, Refinement, Temporal
 from checker.frontend.equivalence.implication import OPERATORS, strengthens
 from checker.frontend.equivalence.same_code import SameCode, has_same_source
@@ -29,7 +30,6 @@ from checker.lang.hints import all_type_arguments
 from checker.lang.model import constants_of
 from checker.lang.types import RecordType
 from checker.tools.diff.assertions import find_weakened_assertions
-from checker.tools.diff.counterparts import pair_classes, pair_node_classes, translate
 from checker.tools.diff.fairness import fairness_of, pair_actions
 from checker.tools.diff.footprint import Footprint
 from checker.tools.diff.same_program import implies, same_program

@@ -20,6 +20,7 @@ from checker.engine.reference.projection import (
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.budget import Budget, Meter, ProgressSink, label_progress
 from checker.engine.why.explain import explain_disabled
+from checker.frontend.counterparts import field_names_in, pair_classes, translate
 from checker.frontend.declared import Declaration
 from checker.frontend.display.changes import changes, describe_changes
 from checker.frontend.display.show import show
@@ -28,7 +29,6 @@ from checker.lang.node_class import BaseNode
 from checker.lang.plain import python_class
 from checker.result.difference import OneSided
 from checker.result.trace import Step, Trace
-from checker.tools.diff.counterparts import field_names_in, pair_classes, translate
 from checker.tools.diff.written import is_plain, state_type
 
 MAX_STATES = 3_000

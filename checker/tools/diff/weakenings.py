@@ -9,6 +9,7 @@ from attrs import evolve
 
 from checker.checking.plan.budgets import FURTHER_PYTHON_STATES
 from checker.checking.plan.simulation import SIMULATED
+from checker.frontend.counterparts import convert, find_narrowed_parts, narrowed_fields, pair_by_name
 from checker.frontend.methods import find_method, is_protocol
 from checker.lang import source
 from checker.lang.errors import Location, QuorateError
@@ -20,7 +21,6 @@ from checker.lang.types import FiniteType, RecordType
 from checker.result.difference import ComparedProperty, Difference, with_old_definition
 from checker.result.result import Result
 from checker.tools.diff.compared_constants import narrowed_constants
-from checker.tools.diff.counterparts import convert, find_narrowed_parts, narrowed_fields, pair_by_name
 from checker.tools.diff.fault_model import find_smaller_budgets, find_weaker_faults
 from checker.tools.diff.old_verdicts import is_from_deep_search
 from checker.tools.diff.same_property import Match

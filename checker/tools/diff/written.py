@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from attrs import evolve
 
+from checker.frontend.counterparts import classes_in
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import roles_in
@@ -14,7 +15,6 @@ from checker.lang import source
 from checker.lang.model import Role, constants_of
 from checker.lang.plain import python_class
 from checker.lang.types import RecordType
-from checker.tools.diff.counterparts import classes_in
 
 if TYPE_CHECKING:
     from checker.engine.asyncio.tables import Tables

@@ -5,7 +5,7 @@ from quorate import BaseNode, System, SystemState, always, frozen, on_timer
 
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
-from checker.tools.diff.counterparts import pair_classes
+from checker.frontend.counterparts import pair_classes
 from checker.tools.diff.same_property import Match, PropertyMatcher
 from checker.tools.diff.shared_steps import SharedSteps
 
