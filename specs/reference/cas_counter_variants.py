@@ -2,7 +2,7 @@
 
 from quorate import NodeId, System, each, frozen
 
-from specs.reference.cas_counter import Client, CompareAndSwap, Outcome, ReferenceCasCounter, Register
+from specs.reference.cas_counter import Client, CompareAndSwap, Count, Outcome, ReferenceCasCounter, Register
 
 
 class BlindRegister(Register):
@@ -22,3 +22,13 @@ class ForgetfulRegister(Register):
 @frozen
 class ReferenceCasCounterCountsTwice(ReferenceCasCounter, System[ForgetfulRegister | Client]):
     """Broken: a crash erases the outcomes, so a repeated swap fails and its client increments again."""
+
+
+class IdleClient(Client):
+    def swap(self) -> None:
+        self.reply(Count(self.seen + 1))
+
+
+@frozen
+class ReferenceCasCounterStoresNothing(ReferenceCasCounter, System[Register | IdleClient]):
+    """Broken: an increment returns the value plus one, and never stores it."""

@@ -29,3 +29,17 @@ class EagerViewServer(ViewServer):
 @frozen
 class ReferenceFailoverPromotesTooEarly(ReferenceFailover, System[EagerViewServer | Server]):
     """Broken: a new backup can be promoted before it has received the state."""
+
+
+class AsynchronousServer(Server):
+    def forward(self) -> None:
+        super().forward()
+        self.answer()
+
+
+@frozen
+class ReferenceFailoverAsynchronous(ReferenceFailover, System[ViewServer | AsynchronousServer]):
+    """Broken: the primary answers before the backup has stored a write, so a failover loses it."""
+
+    crashes: int = 0
+    requests: int = 1

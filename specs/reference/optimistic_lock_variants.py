@@ -33,3 +33,17 @@ class ReferenceOptimisticLockConflictsWithItself(ReferenceOptimisticLock, System
 
     crashes: int = 0
     largest_int: int = 1
+
+
+class CarelessStore(Store):
+    def is_valid(self, m: Commit) -> bool:
+        return True
+
+
+@frozen
+class ReferenceOptimisticLockIgnoresConflicts(ReferenceOptimisticLock, System[CarelessStore | Client]):
+    """Broken: a transaction neither waits nor validates, so one deposit overwrites another."""
+
+    crashes: int = 0
+    smallest_int: int = 1
+    largest_int: int = 1

@@ -7,7 +7,9 @@ from specs.reference.pessimistic_lock import (
     Grant,
     LockServer,
     ReferencePessimisticLock,
+    Release,
     Storage,
+    Token,
     Write,
     Written,
 )
@@ -44,3 +46,51 @@ class ReferencePessimisticLockTimesFromGrant(
     """Broken: a client counts its lease from the arrival of the grant, which may have been delayed."""
 
     crashes: int = 0
+
+
+class HastyServer(LockServer):
+    def start(self) -> None:
+        self.unlock()
+
+
+@frozen
+class ReferencePessimisticLockGrantsAtOnce(ReferencePessimisticLock, System[HastyServer | Storage | Client]):
+    """Broken: the lock server grants right after a restart, although an earlier lease may still run."""
+
+
+class ForgetfulServer(LockServer):
+    token: Token = 0
+
+
+@frozen
+class ReferencePessimisticLockForgetsTokens(
+    ReferencePessimisticLock, System[ForgetfulServer | Storage | Client]
+):
+    """Broken: the token is not durable, so a lock server that restarts grants the same tokens again."""
+
+
+class ForgetfulStorage(Storage):
+    fence: Token = 0
+
+
+@frozen
+class ReferencePessimisticLockForgetsFence(
+    ReferencePessimisticLock, System[LockServer | ForgetfulStorage | Client]
+):
+    """Broken: the fence is not durable, so a storage that restarts accepts the write of an earlier holder."""
+
+
+class TrustingServer(LockServer):
+    def release(self, m: Release) -> None:
+        self.unlock()
+
+
+@frozen
+class ReferencePessimisticLockReleasesAnyLease(
+    ReferencePessimisticLock, System[TrustingServer | Storage | Client]
+):
+    """Broken: a release is not checked against the token, so a late one frees the next holder's lock."""
+
+    crashes: int = 0
+    requests: int = 3
+    max_token: int = 3

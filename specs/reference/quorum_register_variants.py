@@ -4,6 +4,7 @@ from quorate import NodeId, System, frozen
 
 from specs.reference.quorum_register import (
     Ack,
+    Answer,
     Done,
     Propagate,
     Read,
@@ -39,3 +40,21 @@ class ObedientReplica(Replica):
 @frozen
 class ReferenceQuorumRegisterStoresAnyTag(ReferenceQuorumRegister, System[ObedientReplica]):
     """Broken: a replica stores whatever arrives last, so a delayed message undoes a newer write."""
+
+
+class UnversionedReplica(Replica):
+    def count_answer(self, m: Answer, sender: NodeId) -> None:
+        is_reading = isinstance(self.request, Read) and self.chosen is None and m.operation == self.operation
+        if is_reading and m.tag[1] != self.newest[1]:
+            self.finish(Done(m.tag[1]))
+        else:
+            super().count_answer(m, sender)
+
+
+@frozen
+class ReferenceQuorumRegisterIgnoresVersions(ReferenceQuorumRegister, System[UnversionedReplica]):
+    """Broken: a read takes a value that differs from its own for the new one, although it may be the old one."""
+
+    nodes: int = 2  # so that a majority is all replicas
+    requests: int = 3
+    largest_int: int = 1

@@ -1,8 +1,8 @@
 """Mistakes in `reference-retry`. Each variant changes one thing."""
 
-from quorate import NodeId, System, each, frozen
+from quorate import NodeId, System, always, each, frozen
 
-from specs.reference.retry import Call, Client, Executed, ReferenceRetry, Result, Server
+from specs.reference.retry import Call, Client, Executed, Order, Placed, ReferenceRetry, Result, Server, State
 
 
 class ForgetfulServer(Server):
@@ -25,3 +25,45 @@ class LastCallServer(Server):
 @frozen
 class ReferenceRetryKnowsOnlyLastCall(ReferenceRetry, System[LastCallServer | Client]):
     """Broken: the server recognises only a repeat of the latest call, so a delayed older one is executed again."""
+
+
+class NaiveServer(Server):
+    def serve(self, m: Call, client: NodeId) -> None:
+        self.orders.append(Executed(client, m))
+        self.send(client, Result(m.sequence, len(self.orders)))
+
+
+@frozen
+class ReferenceRetryWithoutDeduplication(ReferenceRetry, System[NaiveServer | Client]):
+    """Broken: the server executes every call that arrives, so a retry is executed again."""
+
+    duplicating: bool = False
+
+
+class UnsyncedServer(Server):
+    orders: list[Executed] = []
+
+
+@frozen
+class ReferenceRetryForgetsEffects(ReferenceRetry, System[UnsyncedServer | Client]):
+    """Broken: the completion record reaches the disk without the effect, so a crash undoes a completed call."""
+
+
+class ForgetfulClient(Client):
+    pending: Order | None = None
+
+
+@frozen
+class ReferenceRetryForgetsCalls(ReferenceRetry, System[Server | ForgetfulClient]):
+    """Broken: a client keeps its call only in memory, so after a crash it never learns the outcome."""
+
+    nodes: int = 2
+    lossy: bool = False
+
+    @always
+    def outcomes_are_reported(self, w: State) -> bool:
+        """Once no client waits, every executed order has been acknowledged."""
+        placed = {reply.position for reply in w.replies if isinstance(reply, Placed)}
+        return any(isinstance(c, Client) and c.pending is not None for c in w.nodes.values()) or all(
+            len(server.orders) == len(placed) for server in w.nodes.values() if isinstance(server, Server)
+        )

@@ -27,3 +27,17 @@ class HastySite(Site):
 @frozen
 class ReferenceThreePhaseCommitSkipsPreAbort(ReferenceThreePhaseCommit, System[HastySite]):
     """Broken: a new coordinator aborts at once, so the next one can still find a pre-commit and finish it."""
+
+
+class WaitingSite(Site):
+    def recover(self) -> None:
+        if self.asked is not None:  # only the first coordinator acts on a timeout
+            super().recover()
+
+
+@frozen
+class ReferenceThreePhaseCommitWithoutRecovery(ReferenceThreePhaseCommit, System[WaitingSite]):
+    """Broken: no site takes over from a coordinator that has crashed, so the others block in spite of the third phase."""
+
+    lossy: bool = False
+    duplicating: bool = False

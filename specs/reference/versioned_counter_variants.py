@@ -26,3 +26,19 @@ class CopyingReplica(Replica):
 @frozen
 class ReferenceVersionedCounterTrustsLastMessage(ReferenceVersionedCounter, System[CopyingReplica]):
     """Broken: a replica copies the shards of the others without comparing versions, so an old message erases additions."""
+
+
+class SingleVersionReplica(Replica):
+    def merge(self, m: Gossip) -> None:
+        if sum(m.shards[n].version for n in self.nodes) > sum(self.shards[n].version for n in self.nodes):
+            self.shards = dict(m.shards)
+
+
+@frozen
+class ReferenceVersionedCounterHasOneVersion(ReferenceVersionedCounter, System[SingleVersionReplica]):
+    """Broken: one version counts all additions and the higher one wins, so a merge erases a concurrent addition."""
+
+    nodes: int = 2
+    crashes: int = 0
+    requests: int = 3
+    smallest_int: int = 1
