@@ -4,6 +4,8 @@ A variant subclasses a correct protocol. Each step of the counterexample is trie
 same state. The decisive step is the last one that the correct protocol cannot take, or takes with a different
 result: all later steps are correct, and still lead to the violation.
 
+A variant's node classes stand for those that they derive from, unless they have other fields.
+
 With processes the frames of the two differ, so only the shared state is compared. The decisive step is the last
 change to it that the correct protocol makes in none of its states, if those are few enough to enumerate.
 
@@ -12,20 +14,25 @@ property, or if there is no correct protocol.
 """
 
 from collections.abc import Sequence
+from typing import Any
 
 from checker.engine.declare import declare
 from checker.engine.reference.projection import Graph, shared_fields, view_of
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.constants import with_shared_constants
+from checker.frontend.counterparts import translate
 from checker.frontend.declared import Action, Declaration
 from checker.frontend.display.changes import ABSENT, Change, changes
 from checker.frontend.display.show import show
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.reader import written_types
 from checker.lang.freezing import thaw
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import constants_of, identify
+from checker.lang.node_handlers import parts_of
 from checker.lang.owners import Owner, owner_of_class
+from checker.lang.plain import field_names
 from checker.library.discovery import is_broken, is_concrete
 from checker.result.exploration import Move
 from checker.result.trace import Decisive
@@ -37,6 +44,7 @@ MAX_STATES = 300
 """Maximum number of states of a correct protocol with processes to enumerate."""
 
 
+@restart_if_outgrown
 def decisive_step(declaration: Declaration, behaviour: Sequence[Move], violated: str) -> Decisive | None:
     """Return the last step of a counterexample that the correct protocol would not take, or None."""
     if declaration.tabulation is not None:
@@ -71,7 +79,21 @@ def _correct(declaration: Declaration) -> Declaration | None:
     correct = declare(with_shared_constants(base, constants_of(declaration.model)))
     if lowering is not None:  # each model with processes has its own state class
         return correct if shared_fields(correct) == shared_fields(declaration) else None
-    return correct if written_types(correct.model)[0] == written_types(declaration.model)[0] else None
+    is_alike = (
+        _pair_nodes(cls, base) or written_types(correct.model)[0] == written_types(declaration.model)[0]
+    )
+    return correct if is_alike else None
+
+
+def _pair_nodes(variant: type[Any], base: type[Any]) -> dict[type[Any], type[Any]]:
+    """Map each node class that a variant replaces to that of its base; return nothing if their fields differ."""
+    pairs = {
+        new.state: old.state
+        for new in parts_of(variant)
+        for old in parts_of(base)
+        if new.state is not old.state and issubclass(new.state, old.state)
+    }
+    return pairs if all(field_names(new) == field_names(old) for new, old in pairs.items()) else {}
 
 
 def _title(base: Declaration) -> str:
@@ -101,14 +123,16 @@ def _last_refused(
 ) -> Decisive | None:
     system = ReferenceSystem(correct)
     indices = {action.name: index for index, action in enumerate(correct.actions)}
-    name = identify(type(correct.model))
+    name, nodes = identify(type(correct.model)), _pair_nodes(type(declaration.model), type(correct.model))
     for number in range(len(behaviour) - 1, 0, -1):
         before, move = behaviour[number - 1].state, behaviour[number]
         assert move.action is not None
         index = indices.get(declaration.actions[move.action].name)
         if index is None:
             return Decisive(number, name, f"{_title(correct)} has no such action")
-        start, end = (correct.freeze(declaration.thaw(state)) for state in (before, move.state))
+        start, end = (
+            correct.freeze(translate(declaration.thaw(state), nodes)) for state in (before, move.state)
+        )
         given = _thawed(declaration.actions[move.action], move.arguments)
         same = (
             candidate

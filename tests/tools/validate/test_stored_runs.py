@@ -41,25 +41,21 @@ def test_figure_8_shows_that_a_committed_entry_is_overwritten() -> None:
     """The leader of term 3 commits an entry of term 1, and the leader of term 4 overwrites it."""
     model, recorded = load_run(FIGURE_8)
     behaviour = replay(model, recorded).behaviour
-    logs = [{repr(n): server.log for n, server in move.state.nodes.items()} for move in behaviour]
     committed = [
-        {repr(n): server.log[: server.commit_index] for n, server in move.state.nodes.items()}
+        [[entry.term for entry in server.log[: server.commit_index]] for server in move.state.nodes.values()]
         for move in behaviour
     ]
-    assert len(behaviour) == 25
-    assert [entry.term for entry in committed[18]["n1"]] == [1]
-    assert [entry.term for entry in committed[24]["n1"]] == [2]
-    assert logs[24]["n1"] == logs[24]["n3"] != logs[24]["n2"]
+    assert (committed[17], committed[-1]) == ([[1], [], []], [[1], [], [2, 4]])
     decisive = decisive_step(model, behaviour, "state_machine_safety")
     assert decisive is not None
-    assert (decisive.step, decisive.protocol) == (18, "raft")
+    assert (decisive.step, decisive.protocol) == (17, "reference-raft")
 
 
-def test_raft_takes_the_same_steps_and_commits_nothing() -> None:
-    model, recorded = load_run(FIGURE_8, "raft")
+def test_raft_takes_the_same_steps_and_never_commits_the_old_entry() -> None:
+    model, recorded = load_run(FIGURE_8, "reference-raft")
     result = replay(model, recorded)
     assert result.conclusion == ("`state_machine_safety` is true in the last state",)
-    assert all(server.commit_index == 0 for server in result.behaviour[-1].state.nodes.values())
+    assert [server.commit_index for server in result.behaviour[-1].state.nodes.values()] == [0, 0, 2]
 
 
 def test_a_run_without_an_initial_state_starts_in_the_only_one() -> None:
@@ -79,7 +75,7 @@ def test_a_run_does_not_leave_the_bounds_of_the_spec() -> None:
     small = declare(instantiate_recorded(type(model.model), recorded.constants, ("max_term=1",)))
     result = replay(small, recorded)
     assert result.divergence is not None
-    assert result.divergence.step == 4
+    assert result.divergence.step == 5
     assert "would leave the bounds of a type" in result.divergence.what
 
 
