@@ -5,7 +5,7 @@ crash, a duplicate) is added here, so no hook has to know about it.
 """
 
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, cast
 
 from attrs import evolve
 
@@ -14,9 +14,9 @@ from checker.frontend.display.drawing import find_label
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang.cluster import Cluster
 from checker.lang.model import Model
-from checker.lang.node_class import BaseNode
+from checker.lang.node_class import BaseNode, handlers_of
 from checker.lang.node_handlers import parts_of
-from checker.lang.node_picture import describe_changes, format_record
+from checker.lang.node_picture import MAX_TEXT, describe_changes, format_named, shorten
 from checker.lang.protocol import Send
 from checker.lang.system_cluster import LOSE_DISK, TICK, list_environment_methods
 from checker.lang.values import order
@@ -35,7 +35,9 @@ def find_hook(model: Model[Any], name: str) -> Callable[..., Any] | None:
 def format_text(model: Model[Any], value: Any) -> str:
     """Format a value for the stage: with the model's `label`, or else in plain words."""
     label = None if isinstance(value, str) else find_label(model, value)
-    return format_value(value) if label is None else label
+    if label is not None:
+        return label
+    return format_named(value) if parts_of(type(model)) else format_value(value)
 
 
 def label_message(model: Model[Any], message: Any) -> str:
@@ -49,8 +51,8 @@ def label_message(model: Model[Any], message: Any) -> str:
 
 
 def _format_message(model: Model[Any], message: Any) -> str:
-    is_default = parts_of(type(model)) and find_label(model, message) is None
-    return format_record(message) if is_default else format_text(model, message)
+    text = format_text(model, message)
+    return shorten(text, MAX_TEXT) if parts_of(type(model)) else text
 
 
 def has_own_label(model: Model[Any], action: str, arguments: dict[str, Any], after: Any) -> bool:
@@ -107,6 +109,26 @@ def build_caption(
         return f"{action.replace('_', ' ')} (`caption` raised {type(error).__name__}: {error})"
 
 
+def find_handler(step: TraceStep) -> Callable[..., Any] | None:
+    """Return the method of a node class that handles the event of a step."""
+    node = None if step.node is None else step.before.nodes[step.node]
+    if not isinstance(node, BaseNode):
+        return None
+    events = {"message": step.message, "request": step.command}
+    for handler in handlers_of(type(node)):
+        if (
+            handler.name == step.timer
+            if handler.kind == "timer"
+            else isinstance(events[handler.kind], handler.types)
+        ):
+            return cast("Callable[..., Any]", getattr(type(node), handler.name))
+    return (
+        type(node).start
+        if step.action == "node_restarts" and type(node).start is not BaseNode.start
+        else None
+    )
+
+
 def _call_hook(model: Model[Any], step: TraceStep) -> str | None:
     hook = find_hook(model, "caption")
     text = None if hook is None else hook(step)
@@ -148,7 +170,8 @@ def _describe_default(model: Model[Any], step: TraceStep) -> Iterator[str]:
     yield _describe_event(model, step)
     before, after = (world.nodes[step.node] for world in (step.before, step.after))
     if isinstance(before, BaseNode):
-        yield describe_changes(before, after)
+        is_ignored = step.message is not None and before == after
+        yield "Its state stays the same." if is_ignored else describe_changes(before, after)
         replies = sorted(step.after.replies - step.before.replies, key=order)
         for reply in [*replies, *list_repeated_replies(step.before, step.after)][:1]:
             yield f"It replies “{_format_message(model, reply)}”."

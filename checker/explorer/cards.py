@@ -17,13 +17,15 @@ from checker.frontend.display.show import entries_of, show
 from checker.lang.cluster import Cluster
 from checker.lang.hints import durability
 from checker.lang.model import Model
+from checker.lang.node_class import ROLES
+from checker.lang.node_picture import format_class
 from checker.lang.plain import python_class
 from checker.lang.types import MapType, SetType, SortType
 from checker.lang.values import Map
 from checker.lang.world import World
 from checker.result.trace import Lane
 
-HIDDEN = ("in_flight", "links", "crashes", "requests")
+HIDDEN = ("in_flight", "links", "crashes", "requests", "disk_losses", "waited")
 """Cluster fields that have no card entry, because they are shown as messages or are only counters."""
 
 
@@ -48,8 +50,7 @@ class Cards:
         shared = []
         for name, kind in self.state_type.fields:
             value, old = getattr(state, name), None if before is None else getattr(before, name)
-            is_hidden = self.is_cluster and name in HIDDEN
-            if is_hidden or (self.is_cluster and name == "replies" and not cast(Any, kind).item.count()):
+            if self.is_cluster and (name in HIDDEN or (name in ("replies", "operations") and not value)):
                 continue
             if () in services or (name in service_fields and _has_only_services(value, (name,), services)):
                 continue
@@ -164,7 +165,11 @@ class Cards:
             card["fields"].append(self._build_field(name, value, old, has_old=has_old))
             return
         marks = durability(type(value))
+        if hasattr(value, ROLES):
+            card["role"] = format_class(type(value))
         for key in attrs.fields_dict(type(value)):
+            if key == ROLES:
+                continue
             field = self._build_field(key, getattr(value, key), getattr(old, key, None), has_old=has_old)
             card["fields"].append({**field, "volatile": not marks.get(key, True)})
 

@@ -8,6 +8,7 @@ from attrs import NOTHING
 from checker.explorer.bounds import set_bounds
 from checker.explorer.divergence import align_states, find_divergence, list_differing_methods
 from checker.explorer.indicators import build_indicators
+from checker.explorer.links import LinkedTrace
 from checker.explorer.simulator import Execution, RefusedStep, Simulator, TraceState
 from checker.explorer.view import build_frame
 from checker.frontend.constants import defaults_of, with_shared_constants
@@ -56,7 +57,11 @@ def _instantiate_like(model: Model[Any], cls: type[Model[Any]], kept: Sequence[s
 
 
 def compare_trace(
-    simulator: Simulator, states: Sequence[TraceState], other: Simulator, only: int | None = None
+    simulator: Simulator,
+    trace: LinkedTrace,
+    states: Sequence[TraceState],
+    other: Simulator,
+    only: int | None = None,
 ) -> dict[str, Any]:
     """Replay the trace in the `other` model, and return the comparison as JSON. With `only`, draw just that state."""
     if other.system.declaration.tabulation is not None and simulator.system.declaration.tabulation is None:
@@ -69,7 +74,10 @@ def compare_trace(
     execution = other.follow([state.taken for state in states])
     refused, count = execution.refused, len(execution.states)
     drawn = [at for at in range(count) if only is None or at == min(only, count - 1)]
-    frames = {at: build_frame(other, execution.states[: at + 1]) for at in drawn}
+    frames = {
+        at: build_frame(other, execution.states[: at + 1], isolated=trace.find_partition(at)[1])
+        for at in drawn
+    }
     return {
         "name": other.system.declaration.name,
         "doc": other.system.declaration.doc,

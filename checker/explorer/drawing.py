@@ -18,6 +18,7 @@ from checker.explorer.captions import format_text
 from checker.frontend.display import drawing
 from checker.frontend.display.show import FrozenList, entries_of
 from checker.lang.model import Model
+from checker.lang.node_handlers import parts_of
 from checker.lang.values import Bag, Map, order
 from checker.lang.views import format_value
 
@@ -37,6 +38,8 @@ def draw_value(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
         return {
             "set": [draw_value(item, model, inside=True) for item, copies in counted for _ in range(copies)]
         }
+    if parts_of(type(model)):  # as on the stage
+        return format_label(value, model)
     if kind is Map and not inside:
         return {
             "table": [
@@ -61,6 +64,7 @@ def format_label(value: Any, model: Model[Any]) -> str:
     """Return the model's label for a value, or else its default text."""
     try:
         # Enum members keep the spec's spelling, which exercises ask for.
-        return drawing.draw_value(model, value) if isinstance(value, Enum) else format_text(model, value)
+        is_spelled = isinstance(value, Enum) and not parts_of(type(model))
+        return drawing.draw_value(model, value) if is_spelled else format_text(model, value)
     except Exception:  # ignore a failing drawing hook
         return format_value(value)

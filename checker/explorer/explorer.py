@@ -283,7 +283,7 @@ class Explorer:
     @restart_if_outgrown
     def beside(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Replay the trace in a related model. If the request has `at`, only that state is drawn."""
-        _, simulator, execution, at = self._replay(request)
+        trace, simulator, execution, at = self._replay(request)
         name = str(request.get("other"))
         models = find_correct_model(self.name, self.cls)
         if name not in models:  # finding the other variants imports the whole library
@@ -297,7 +297,7 @@ class Explorer:
         other = simulator.counterparts.get(name)
         if other is None or not other.is_current():
             other = simulator.counterparts[name] = build_counterpart(simulator, models[name])
-        return compare_trace(simulator, execution.states, other, at if "at" in request else None)
+        return compare_trace(simulator, trace, execution.states, other, at if "at" in request else None)
 
     # -- searching --
 

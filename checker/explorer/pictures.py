@@ -246,5 +246,5 @@ def narrate(spec: str, model: Model[Any], states: Sequence[TraceState]) -> str |
 @cache
 def _read_featured_traces() -> list[JSON]:
     return [
-        json.loads(file.read_text(encoding="utf-8")) for file in sorted((SPECS / "runs").glob("*.run.json"))
+        json.loads(file.read_text(encoding="utf-8")) for file in sorted((SPECS / "runs").rglob("*.run.json"))
     ]

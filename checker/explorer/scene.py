@@ -10,7 +10,14 @@ import attrs
 
 from checker.checking.drawn_trace import trace_of
 from checker.explorer.calls import list_arrows
-from checker.explorer.captions import build_caption, build_step, format_text, has_own_label, label_message
+from checker.explorer.captions import (
+    build_caption,
+    build_step,
+    find_handler,
+    format_text,
+    has_own_label,
+    label_message,
+)
 from checker.explorer.network import list_messages
 from checker.explorer.packets import extract_packet, iter_in_flight
 from checker.explorer.pictures import narrate
@@ -40,6 +47,7 @@ def build_scene(
     has_timers = simulator.declared is not None or bool(parts_of(type(simulator.model)))
     return {
         "caption": caption,
+        "handler": _describe_handler(simulator.drawing, states),
         **_describe_tasks(simulator, states),
         "narration": narrate(spec, simulator.drawing, states),
         "actor": None if event.at is None else show(event.at),
@@ -52,6 +60,21 @@ def build_scene(
             for arrow in arrows
         ],
     }
+
+
+def _describe_handler(model: Model[Any], states: Sequence[TraceState]) -> str:
+    """Return the name and the docstring of the handler that the last step has run in a node class."""
+    if len(states) < 2 or not parts_of(type(model)):
+        return ""
+    before, after = states[-2:]
+    handler = find_handler(
+        build_step(model, after.action_name, _name_arguments(after), before.state, after.state)
+    )
+    # An override does not inherit the docstring, which may be false of it.
+    if handler is None or not handler.__doc__:
+        return ""
+    doc = " ".join(handler.__doc__.strip().partition("\n\n")[0].split())
+    return f"`{handler.__name__}`: {doc if len(doc) <= MAX_DOC_LENGTH else first_sentence(doc)}"
 
 
 def _describe_tasks(simulator: Simulator, states: Sequence[TraceState]) -> dict[str, Any]:

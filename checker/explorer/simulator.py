@@ -25,11 +25,14 @@ from checker.explorer.packets import extract_packet, iter_in_flight
 from checker.frontend.declared import Action
 from checker.frontend.display.drawing import draw_event
 from checker.frontend.display.show import call, show
+from checker.frontend.probe import ending_probes_when
 from checker.lang.errors import CallError
 from checker.lang.guesses import guesses_for
 from checker.lang.model import Model, constants_of
+from checker.lang.node_handlers import parts_of
+from checker.lang.node_picture import format_class, format_named
 from checker.lang.types import MapType, SortType
-from checker.lang.values import Sort
+from checker.lang.values import Sort, order
 from checker.lang.world import World
 from checker.result.codec import encode
 from checker.result.exploration import Move
@@ -159,8 +162,10 @@ class Simulator:
         if self.declared is not None and not guesses.samples:
             guesses.samples = frozenset(ascii_lowercase)
             guesses.saturate()
-        declaration = declare_tabulated(self.model) if self.is_tabulated else declare(self.model)
-        self.system = ReferenceSystem(lift_caps(declaration))
+        # A probe would only save such replays, and with the many requests of free play it takes longer than they do.
+        with ending_probes_when(lambda: self.declared is not None):
+            declaration = declare_tabulated(self.model) if self.is_tabulated else declare(self.model)
+            self.system = ReferenceSystem(lift_caps(declaration))
         self.drawing = self.system.declaration.drawing
         keys = [kind.key for _, kind in self.system.declaration.state.fields if isinstance(kind, MapType)]
         self.sorts = frozenset(key.cls for key in keys if isinstance(key, SortType))
@@ -217,7 +222,11 @@ class Simulator:
         if fault is not None:
             raise self.system.not_in_type(fault, state, None, -1, ())
         names = [parameter.name for parameter in source.parameters]
-        event = Event(None, call(source.name, zip(names, arguments, strict=True)))
+        named = dict(zip(names, arguments, strict=True))
+        is_generated = source.name == "boots" and parts_of(type(self.model))
+        event = Event(
+            None, _describe_start(named, state) if is_generated else call(source.name, named.items())
+        )
         return TraceState(
             state,
             encode_step(source, arguments),
@@ -411,6 +420,16 @@ class Simulator:
             return Event(None, self.system.describe(index, arguments))
         others = [show(value) for value in (*arguments[:position], *arguments[position + 1 :])]
         return Event(arguments[position], " ".join([name, *others]))
+
+
+def _describe_start(arguments: dict[str, Any], state: Any) -> str:
+    """Say what was chosen for the initial state of node classes."""
+    roles = [
+        f"{me} as {format_class(type(node))}" for me, node in state.nodes.items() if "roles" in arguments
+    ]
+    ordering = [f"in the order {format_named(arguments['order'])}"] if "order" in arguments else []
+    lost = [f"losing {out.sender} → {out.to}" for out in sorted(arguments["lost"], key=order)]
+    return ", ".join(["the nodes start", *roles, *ordering, *lost])
 
 
 def encode_step(action: Action, arguments: Arguments) -> NamedStep:

@@ -1,10 +1,11 @@
-"""Renders the start page: the featured traces as pictures, and a searchable list of all protocols."""
+"""Renders the start page: the references with their featured traces and broken variants, and then all other protocols."""
 
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from html import escape
 from importlib import import_module
+from itertools import groupby
 from urllib.parse import quote
 
 from attrs import frozen
@@ -12,8 +13,10 @@ from attrs import frozen
 from checker.explorer.explorer import Explorer
 from checker.explorer.pictures import build_picture
 from checker.explorer.site_scripts import bundle
+from checker.explorer.trace_conversion import COUNTEREXAMPLE
 from checker.lang.errors import counted
 from checker.library.discovery import Entry, find, library
+from checker.library.references import Reference, list_references
 from checker.tools.replay.recorded import RecordedTrace
 
 POLICY = (
@@ -44,10 +47,13 @@ def start_page(
 ) -> str:
     """Return the start page. `featured` has the featured traces by name, and `own` a lecturer's models."""
     families = [Family("this_course", "", tuple(own))] if own else []
+    others = (family for family in list_families() if family.name != "reference")
     sections = [
-        *map(_render_family, families),
-        _render_featured(featured),
-        *map(_render_family, list_families()),
+        *(_render_family(family, {}) for family in families),
+        *_render_references(featured),
+        '<details id="others"><summary>Other models: abstract specs, application patterns and the built-in services</summary>\n',
+        *(_render_family(family, featured) for family in others),
+        "</details>\n",
     ]
     exercises = '<a href="exercises.html">Exercises of the course</a>' if has_exercises else ""
     body = f"""<header>
@@ -67,9 +73,11 @@ Watch a featured trace, or choose a protocol, press Play, and crash or partition
 
 
 def build_previews(featured: Mapping[str, RecordedTrace]) -> str:
-    """Return the script that draws the last state of each featured trace on the start page."""
+    """Return the script that draws the last state of each reference's first featured trace on the start page."""
     pictures = {}
-    for name, trace in featured.items():
+    for reference in list_references():
+        name = _list_stories(reference.spec, featured)[0]
+        trace = featured[name]
         explorer = Explorer(trace.spec, find(trace.spec))
         simulator, states = explorer.states(explorer.link_of_file(trace))
         pictures[name] = build_picture(simulator.drawing, states)
@@ -98,15 +106,50 @@ def html_page(title: str, body: str) -> str:
 """
 
 
-def _render_featured(featured: Mapping[str, RecordedTrace]) -> str:
-    """List the featured traces. The narration of a trace's first state introduces it."""
-    items = "".join(
-        f'<li class="spec"><div class="preview" data-trace="{name}" aria-hidden="true" inert></div>\n'
-        f'<h3><a href="explore.html?spec={trace.spec}&amp;trace={name}">{name.replace("-", " ")}</a></h3>\n'
-        f"<p>{render_prose(trace.steps[0].get('caption', ''))}</p></li>\n"
-        for name, trace in sorted(featured.items())
+def _render_references(featured: Mapping[str, RecordedTrace]) -> Iterator[str]:
+    """Yield a section for each subject."""
+    by_class = {entry.cls: entry for entry in library()[0]}
+    for subject, references in groupby(list_references(), lambda reference: reference.subject):
+        items = "".join(_render_reference(reference, by_class, featured) for reference in references)
+        yield (
+            f'<section class="family references" id="reference-{subject.replace(" ", "-")}">\n'
+            f"<h2>{subject.capitalize()}</h2>\n<ul>\n{items}</ul>\n</section>\n"
+        )
+
+
+def _render_reference(
+    reference: Reference, by_class: dict[type, Entry], featured: Mapping[str, RecordedTrace]
+) -> str:
+    entry = by_class[find(reference.spec)]
+    variants = "".join(
+        f'<li><a href="explore.html?spec={each.id}">{each.id.removeprefix(f"{entry.id}-").replace("-", " ")}</a>: '
+        f"{_render_summary(each)} "
+        f'<a class="watch" aria-label="Watch {each.id} fail" href="explore.html?spec={each.id}&amp;trace='
+        f'{next(iter(_list_stories(each.id, featured)), COUNTEREXAMPLE)}">Watch</a></li>\n'
+        for each in by_class.values()
+        if each.broken and _find_root(each, by_class) is entry
     )
-    return f'<section class="family" id="runs">\n<h2>Featured traces</h2>\n<ul>\n{items}</ul>\n</section>\n'
+    preview = _list_stories(entry.id, featured)[0]
+    return (
+        f'<li class="spec"><h3><a href="explore.html?spec={entry.id}">{reference.system}</a> '
+        f'<small class="faint">{entry.id}</small></h3>\n'
+        f'<div class="preview" data-trace="{preview}" aria-hidden="true" inert></div>\n'
+        f"<p>{_render_summary(entry)}</p>{_render_stories(entry.id, featured)}\n"
+        f'<h4>Broken variants</h4>\n<ul class="variants">\n{variants}</ul></li>\n'
+    )
+
+
+def _list_stories(spec: str, featured: Mapping[str, RecordedTrace]) -> list[str]:
+    """Return the names of a spec's featured traces, the shortest first."""
+    names = (name for name, trace in featured.items() if trace.spec == spec)
+    return sorted(names, key=lambda name: len(featured[name].steps))
+
+
+def _render_stories(spec: str, featured: Mapping[str, RecordedTrace]) -> str:
+    return "".join(
+        f'<p><a class="watch" href="explore.html?spec={spec}&amp;trace={name}">Watch: {name.replace("-", " ")}</a></p>'
+        for name in _list_stories(spec, featured)
+    )
 
 
 def render_prose(text: str) -> str:
@@ -114,11 +157,13 @@ def render_prose(text: str) -> str:
     return re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(" ".join(text.split())))
 
 
-def _render_family(family: Family) -> str:
+def _render_family(family: Family, featured: Mapping[str, RecordedTrace]) -> str:
     by_class = {entry.cls: entry for entry in family.entries}
     main = [entry for entry in family.entries if entry.variant_of not in by_class]
     items = "".join(
-        _render_spec(entry, [variant for variant in family.entries if _find_root(variant, by_class) is entry])
+        _render_spec(
+            entry, [variant for variant in family.entries if _find_root(variant, by_class) is entry], featured
+        )
         for entry in main
     )
     title = family.name.replace("_", " ").capitalize()
@@ -134,13 +179,14 @@ def _find_root(entry: Entry, by_class: dict[type, Entry]) -> Entry | None:
     return None if parent is None else _find_root(parent, by_class) or parent
 
 
-def _render_spec(entry: Entry, variants: list[Entry]) -> str:
+def _render_spec(entry: Entry, variants: list[Entry], featured: Mapping[str, RecordedTrace]) -> str:
     others = "".join(
         f"<li>{_render_link(variant)} <span>{_render_summary(variant)}</span></li>\n" for variant in variants
     )
+    stories = "".join(_render_stories(each.id, featured) for each in (entry, *variants))
     count = counted(len(variants), "variant")
     more = f"<details><summary>{count}</summary>\n<ul>\n{others}</ul></details>" if variants else ""
-    return f'<li class="spec"><h3>{_render_link(entry)}</h3>\n<p>{_render_summary(entry)}</p>{more}</li>\n'
+    return f'<li class="spec"><h3>{_render_link(entry)}</h3>\n<p>{_render_summary(entry)}</p>{stories}{more}</li>\n'
 
 
 def _render_link(entry: Entry) -> str:

@@ -21,6 +21,9 @@ from checker.tools.replay.tabulated import find_start, list_steps, require_tabul
 
 SUFFIX = ".run.json"
 
+COUNTEREXAMPLE, COUNTEREXAMPLES = "counterexample", SPECS / "runs" / "counterexamples"
+"""The name of the stored trace of a reference's broken variant, and the folder of those. A browser could not search for them."""
+
 
 def steps_of_file(simulator: Simulator, recorded: RecordedTrace) -> tuple[NamedStep, ...]:
     """Return the steps of a saved trace."""
@@ -51,8 +54,11 @@ def load_featured() -> dict[str, RecordedTrace]:
 
 
 def load_examples(spec: str) -> dict[str, RecordedTrace]:
-    """Return the featured traces of one spec, by name."""
-    return {name: trace for name, trace in load_featured().items() if trace.spec == spec}
+    """Return the featured traces of one spec by name, or else its stored counterexample."""
+    examples = {name: trace for name, trace in load_featured().items() if trace.spec == spec}
+    if not examples and (file := COUNTEREXAMPLES / f"{spec}{SUFFIX}").is_file():
+        return {COUNTEREXAMPLE: read_trace(parse(file.read_text(encoding="utf-8")))}
+    return examples
 
 
 def steps_of_property(simulator: Simulator, model: Model[Any], name: str) -> tuple[NamedStep, ...]:

@@ -63,7 +63,7 @@ def build_frame(
         "scene": scene,
         "picture": picture,
         "listing": build_listing(simulator, states[-1]),
-        "verdict": build_verdict(simulator, states, indicators, [*buttons, *deliveries]),
+        "verdict": build_verdict(simulator, states, indicators, [*buttons, *deliveries], isolated),
     }
 
 

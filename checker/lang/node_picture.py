@@ -6,30 +6,37 @@
 | a list | a log, aligned with those of the other nodes |
 | the only integer that has the list's bound | a tick on as many entries |
 | a set of nodes | a tally |
+| a dict of records | a table with a column for each key |
 | any other | a cell in the node's row |
+
+`format_named` writes every value, here and in captions, messages and Controls, so that it looks the same everywhere.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
 from enum import EnumType
+from itertools import accumulate
 from types import NoneType
-from typing import Any, Literal, NamedTuple, get_args, get_origin
+from typing import Any, Literal, NamedTuple, TypeVar, get_args, get_origin
 
 from checker.lang.bounds import Between, MaxLen, NamesRequest
 from checker.lang.hints import field_hints, members, memoize, strip_annotated
 from checker.lang.introspection import is_record_class
 from checker.lang.node_class import ROLES, BaseNode, NodeId
 from checker.lang.plain import ABSENT, python_class
-from checker.lang.values import Map, frozendict, order
+from checker.lang.values import Bag, Map, frozendict, order
 from checker.lang.views import Cell, Grid, Picture, Role, Tone, format_value
 
 MAX_COLUMNS = 5
 """Maximum number of a log's entries in the picture. Earlier ones scroll out."""
 
-MAX_TEXT, MAX_CHANGES = 24, 3
-"""Maximum length of the text of one value, and number of the changes that a caption names."""
+MAX_GRID_TEXT = 380
+"""Maximum number of characters in the cells of a log or a table. With long entries, it has fewer columns."""
 
+MAX_TEXT, MAX_QUOTED, MAX_CHANGES = 110, 36, 3
+"""Maximum length of a value in a cell and in a caption, and number of the changes that a caption names."""
 
 _ROLE_NAMES = ("role", "state", "status")
+_MAPS = (dict, frozendict, Map)
 
 
 class _Layout(NamedTuple):
@@ -38,6 +45,7 @@ class _Layout(NamedTuple):
     role: str | None
     logs: Mapping[str, str | None]
     tallies: frozenset[str]
+    tables: tuple[str, ...]
     others: tuple[str, ...]
     hints: Mapping[str, Any]
 
@@ -55,21 +63,14 @@ def draw_nodes(world: Any) -> Picture:
     }
     logs = list(_draw_logs(nodes, headings))
     # The logs that come and go are last, so that the other grids keep their positions.
-    return [*roles, *logs[:1], _draw_fields(nodes, headings, is_mixed=is_mixed), *logs[1:]]
-
-
-def format_record(record: Any) -> str:
-    """Format a message or a reply: its class, and each field in few words."""
-    fields = _list_fields(record)
-    if len(fields) < 2 or hasattr(record, "shown_as"):
-        return format_value(record)
-    return f"{type(record).__name__} {_name_fields(fields)}"
+    fields = _draw_fields(nodes, headings, is_mixed=is_mixed)
+    return [*roles, *logs[:1], fields, *_draw_tables(nodes, headings), *logs[1:]]
 
 
 def describe_changes(before: BaseNode, after: BaseNode) -> str:
     """Return a sentence that names the fields which a step has changed; empty if there is none."""
     layout = _lay_out(type(after))
-    names = filter(None, (layout.role, *layout.logs, *layout.others))
+    names = filter(None, (layout.role, *layout.logs, *layout.tables, *layout.others))
     changed = [name for name in names if getattr(before, name) != getattr(after, name)]
     # That a field was cleared says the least.
     changed.sort(key=lambda name: _is_empty(getattr(after, name)))
@@ -81,21 +82,25 @@ def describe_changes(before: BaseNode, after: BaseNode) -> str:
 
 
 def _describe_change(name: str, old: Any, new: Any, layout: _Layout) -> str:
-    words = _format_name(name)
+    """A value that is too long to quote is left to the picture, which marks it."""
+    words, hint = _format_name(name), layout.hints[name]
     if _is_empty(new):
         return f"clears {words}"
-    if name in layout.logs and new[: len(old)] == old:
-        added = _summarise(new[-1], next(iter(_get_arguments(layout.hints[name])), None))
-        return f"appends “{added}” to {words}" if len(new) == len(old) + 1 else f"appends to {words}"
+    if name in layout.logs:
+        if new[: len(old)] != old:
+            return f"changes {words}"
+        added = _format_item(new[-1], _get_arguments(hint)[0])
+        is_quoted = len(new) == len(old) + 1 and len(added) <= MAX_QUOTED
+        return f"appends “{added}” to {words}" if is_quoted else f"appends to {words}"
     if name in layout.tallies and len(new - old) == 1 and old <= new:
-        return f"adds {format_value(new - old)} to {words}"
-    if isinstance(new, dict | frozendict | Map):
+        return f"adds {format_named(*(new - old))} to {words}"
+    if isinstance(new, _MAPS):
         keys = [key for key in new if key not in old or old[key] != new[key]]
-        if len(keys) == 1 and all(key in new for key in old):
-            return f"sets {words} of {format_value(keys[0])} to {_summarise(new[keys[0]], None)}"
-    elif name not in layout.logs:
-        return f"sets {words} to {_format_value(new, layout.hints[name])}"
-    return f"changes {words}"
+        if len(keys) != 1 or not all(key in new for key in old):
+            return f"changes {words}"
+        words, new, hint = f"{words} of {format_named(keys[0])}", new[keys[0]], _get_arguments(hint)[-1]
+    text = _format_part(new, hint)
+    return f"sets {words} to {text}" if len(text) <= MAX_QUOTED else f"changes {words}"
 
 
 # -- types --
@@ -113,7 +118,13 @@ def _lay_out(cls: type[BaseNode]) -> _Layout:
         for name, hint in hints.items()
         if _get_class(hint) in (set, frozenset) and _get_arguments(hint) == (NodeId,)
     )
-    return _Layout(role, logs, tallies, tuple(name for name in hints if name not in (role, *logs)), hints)
+    tables = tuple(
+        name
+        for name, hint in hints.items()
+        if _get_class(hint) in _MAPS and len(_list_hints(_get_class(_get_arguments(hint)[-1]))) > 1
+    )
+    others = tuple(name for name in hints if name not in (role, *logs, *tables))
+    return _Layout(role, logs, tallies, tables, others, hints)
 
 
 def _get_class(hint: Any) -> Any:
@@ -121,7 +132,7 @@ def _get_class(hint: Any) -> Any:
 
 
 def _get_arguments(hint: Any) -> tuple[Any, ...]:
-    return get_args(strip_annotated(hint))
+    return get_args(strip_annotated(hint)) or (None,)
 
 
 def _get_marks(hint: Any) -> tuple[Any, ...]:
@@ -153,7 +164,7 @@ def _find_cursor(log: Any, hints: Mapping[str, Any]) -> str | None:
 
 def _draw_role(me: NodeId, node: BaseNode, *, is_mixed: bool) -> Role:
     """A role is emphasised by its distance from the first value, in the order of the type."""
-    layout, kind = _lay_out(type(node)), _format_class(type(node))
+    layout, kind = _lay_out(type(node)), format_class(type(node))
     if layout.role is None:
         return Role(me, kind)
     choices, value = _list_choices(layout.hints[layout.role]), getattr(node, layout.role)
@@ -161,7 +172,7 @@ def _draw_role(me: NodeId, node: BaseNode, *, is_mixed: bool) -> Role:
     distances = [abs(index - first) for index in range(len(choices))]
     distance = distances[choices.index(value)]
     tone: Tone = "plain" if not distance else "active" if distance == max(distances) else "warn"
-    text = _summarise(value, layout.hints[layout.role])
+    text = format_named(value).replace("_", " ")
     text = text if layout.role in _ROLE_NAMES else f"{_format_name(layout.role)}: {text}"
     return Role(me, text, kind if is_mixed else "", tone)
 
@@ -175,9 +186,13 @@ def _draw_logs(nodes: Mapping[NodeId, BaseNode], headings: Mapping[NodeId, Cell]
         if position and not length:
             continue
         indices = range(max(1, length))[-MAX_COLUMNS:]
-        rows = {
-            headings[me]: [_draw_entry(node, name, index) for index in indices] for me, node in owners.items()
-        }
+        rows = _keep_last_columns(
+            {
+                headings[me]: [_draw_entry(node, name, index) for index in indices]
+                for me, node in owners.items()
+            }
+        )
+        indices = indices[-len(next(iter(rows.values()))) :]
         cursor = None if position else _lay_out(type(next(iter(owners.values())))).logs[name]
         first = f"{_format_name(name)}: {indices[0] + 1}"
         title = f"✓ = within {_format_name(cursor)}" if cursor else ""
@@ -192,11 +207,35 @@ def _draw_entry(node: BaseNode, name: str, index: int) -> Cell | None:
     entry, cursor = log[index], layout.logs[name] if name == next(iter(layout.logs)) else None
     is_final = cursor is not None and index < getattr(node, cursor)
     fields = _list_fields(entry)
-    note, color, text = "", None, _summarise(entry, next(iter(_get_arguments(layout.hints[name])), None))
+    note, color, text = "", None, _format_item(entry, _get_arguments(layout.hints[name])[0])
     if len(fields) > 1 and type(fields[0][1]) is int:
         (key, color, _), *rest = fields
-        note, text = f"{_format_name(key)} {color}", _cut(" ".join(_summarise(*field[1:]) for field in rest))
+        note, text = f"{_format_name(key)} {color}", _format_fields(rest)
+    text = shorten(text, MAX_TEXT)
     return Cell(f"{text} ✓" if is_final else text, note, "good" if is_final else "plain", color)
+
+
+def _keep_last_columns(rows: dict[Cell, list[Cell | None]]) -> dict[Cell, list[Cell | None]]:
+    widths = [
+        max(len(cell.value) if cell else 0 for cell in column) for column in zip(*rows.values(), strict=True)
+    ]
+    count = max(1, sum(width * len(rows) <= MAX_GRID_TEXT for width in accumulate(reversed(widths))))
+    return {heading: cells[-count:] for heading, cells in rows.items()}
+
+
+def _draw_tables(nodes: Mapping[NodeId, BaseNode], headings: Mapping[NodeId, Cell]) -> Iterator[Grid]:
+    """Yield a grid for each dict of records while it has entries. Its first column also has the field's name."""
+    for name in dict.fromkeys(name for node in nodes.values() for name in _lay_out(type(node)).tables):
+        tables = {
+            me: getattr(node, name) for me, node in nodes.items() if name in _lay_out(type(node)).tables
+        }
+        keys = sorted({key for table in tables.values() for key in table}, key=order)[-MAX_COLUMNS:]
+        rows: dict[Cell, list[Cell | None]] = {
+            headings[me]: [Cell(_format_item(table[key], None)) if key in table else None for key in keys]
+            for me, table in tables.items()
+        }
+        if keys:
+            yield Grid(rows, [f"{_format_name(name)}: {format_named(keys[0])}", *map(format_named, keys[1:])])
 
 
 def _draw_fields(
@@ -224,63 +263,78 @@ def _draw_fields(
 def _format_field(value: Any, name: str, layout: _Layout, nodes: Sequence[NodeId]) -> str:
     if name in layout.tallies:
         return "".join("●" if node in value else "○" for node in nodes)
-    return "-" if _is_empty(value) else _format_value(value, layout.hints[name])
-
-
-def _format_value(value: Any, hint: Any) -> str:
-    fields = _list_fields(value)
-    has_numbers = sum(type(x) is int for _, x, _ in fields) > 1 and not _has_rivals(hint)
-    if has_numbers and len(named := _name_fields(fields)) <= MAX_TEXT:
-        return named  # numbers alone would be ambiguous
-    return _summarise(value, hint)
-
-
-def _name_fields(fields: Sequence[tuple[str, Any, Any]]) -> str:
-    return ", ".join(f"{_format_name(name)} {_summarise(value, hint)}" for name, value, hint in fields)
+    format_cell = _format_part if type(value) is tuple else _format_item
+    return "-" if _is_empty(value) else shorten(format_cell(value, layout.hints[name]), MAX_TEXT)
 
 
 def _is_empty(value: Any) -> bool:
-    return value is None or (
-        isinstance(value, list | dict | frozendict | set | frozenset | Map) and not len(value)
-    )
+    return value is None or (isinstance(value, (list, set, frozenset, *_MAPS)) and not len(value))
+
+
+def format_named(value: Any) -> str:
+    """Format a value with the names of its class and its fields, as in "Outcome sequence 2, not swapped"."""
+    if is_record_class(python_class(type(value))) and not hasattr(value, "shown_as"):
+        return f"{type(value).__name__} {_format_fields(_list_fields(value))}".strip()
+    return _format_item(value, None)
+
+
+def _format_item(value: Any, hint: Any) -> str:
+    """A record omits its class, unless the type has other records or it has no field but an id."""
+    if hasattr(value, "shown_as"):
+        return format_value(value)
+    if is_record_class(python_class(type(value))):
+        fields = _list_fields(value)
+        options = () if hint is None else members(strip_annotated(hint))
+        has_rivals = isinstance(hint, TypeVar) or sum(map(is_record_class, options)) > 1
+        is_bare = all(NamesRequest() in _get_marks(field[2]) for field in fields)
+        return format_named(value) if has_rivals or is_bare else _format_fields(fields)
+    if isinstance(value, _MAPS):
+        item = _get_arguments(hint)[-1]
+        keys = sorted((key for key in value if value[key] is not ABSENT), key=order)
+        return (
+            " ".join(f"{_format_part(key, None)}:{_format_part(value[key], item)}" for key in keys) or "empty"
+        )
+    if isinstance(value, Bag | set | frozenset):
+        value = sorted(value.elements() if isinstance(value, Bag) else value, key=order)
+    if isinstance(value, tuple | list):
+        item = _get_arguments(hint)[0]
+        return ", ".join(_format_part(each, item) for each in value) or "empty"
+    return format_value(value)
+
+
+def _format_part(value: Any, hint: Any) -> str:
+    """Format a value inside another, in parentheses if it has several parts."""
+    text = _format_item(value, hint)
+    return f"({text})" if ", " in text or (isinstance(value, _MAPS) and " " in text) else text
+
+
+def _format_fields(fields: Sequence[tuple[str, Any, Any]]) -> str:
+    """A request's id comes first, as in "#3". A field needs no name if it is the only other one, and no number."""
+    ids = [f"#{value}" for _, value, hint in fields if NamesRequest() in _get_marks(hint)]
+    others = [field for field in fields if NamesRequest() not in _get_marks(field[2])]
+    if len(others) == 1 and not isinstance(others[0][1], int):
+        return " ".join([*ids, _format_item(*others[0][1:])])
+    texts = [
+        f"{'' if value else 'not '}{_format_name(name)}"
+        if isinstance(value, bool)
+        else f"{_format_name(name)} {_format_part(value, hint)}"
+        for name, value, hint in others
+    ]
+    return " ".join([*ids, ", ".join(texts)]).strip()
+
+
+def _list_hints(cls: Any) -> Mapping[str, Any]:
+    return field_hints(cls) if is_record_class(cls) else {}
 
 
 def _list_fields(value: Any) -> list[tuple[str, Any, Any]]:
     """Return the name, the value and the type of each field of a record."""
-    cls = python_class(type(value))  # a message in flight is frozen
-    hints = field_hints(cls) if is_record_class(cls) else {}
+    hints = _list_hints(python_class(type(value)))  # a message in flight is frozen
     return [(name, getattr(value, name), hint) for name, hint in hints.items()]
 
 
-def _summarise(value: Any, hint: Any) -> str:
-    """Format a value in few words: a record by its values, and by its class only where another could be."""
-    if isinstance(value, tuple | list) and value and not _list_fields(value):
-        return f"({_cut(','.join(_summarise(item, None) for item in value))})"
-    if _get_class(hint) is Map and _get_arguments(hint)[:1] == (NodeId,):
-        return _summarise(tuple(value.values()), None)  # it has every node, as a vector clock does
-    if isinstance(value, dict | frozendict | Map) and len(value):
-        item = next(iter(_get_arguments(hint)[1:]), None)
-        entries = sorted((x for x in value.items() if x[1] is not ABSENT), key=lambda x: order(x[0]))
-        return _cut(
-            ", ".join(f"{format_value(key)}:{_summarise_item(x, item)}" for key, x in entries), 2 * MAX_TEXT
-        )
-    if not is_record_class(python_class(type(value))) or hasattr(value, "shown_as"):
-        return _cut(format_value(value).replace("_", " ") if _list_choices(hint) else format_value(value))
-    fields = _list_fields(value)
-    words = [f"#{x}" if NamesRequest() in _get_marks(each) else _summarise(x, each) for _, x, each in fields]
-    return _cut(" ".join([type(value).__name__, *words] if _has_rivals(hint) or not fields else words))
-
-
-def _has_rivals(hint: Any) -> bool:
-    return hint is not None and sum(map(is_record_class, members(strip_annotated(hint)))) > 1
-
-
-def _summarise_item(value: Any, hint: Any) -> str:
-    text = _summarise(value, hint)
-    return f"[{text}]" if ":" in text or ", " in text else text
-
-
-def _cut(text: str, length: int = MAX_TEXT) -> str:
+def shorten(text: str, length: int) -> str:
+    """Cut a text to a length, with an ellipsis."""
     return text if len(text) <= length else f"{text[: length - 1]}…"
 
 
@@ -288,5 +342,6 @@ def _format_name(name: str) -> str:
     return name.replace("_", " ").strip()
 
 
-def _format_class(cls: type[Any]) -> str:
+def format_class(cls: type[Any]) -> str:
+    """Return the name of a class in words, such as "lock server"."""
     return "".join(f" {letter.lower()}" if letter.isupper() else letter for letter in cls.__name__).strip()

@@ -23,18 +23,23 @@ let aim = null; // the step that repeated key presses are heading for while a re
 let revealed = null; // the trace whose decisive step is revealed; hidden by default because exercises ask for it
 let other = ""; // the name of the model that plays beside this one
 let comparison = null; // the trace as that model plays it
+let hasChosenConstants = false; // a stored counterexample has constants of its own
+let pending = Promise.resolve(); // settles once the faults that were pressed so far have happened
 
 const mayRun = isLive && !isExercise && !isEmbedded;
-const player = createPlayer({ here, last: () => view.chart.rows.length - 1, go, advance, canRun: () => mayRun && view.verdict.status !== "violated" });
+const player = createPlayer({ here, last: () => view.chart.rows.length - 1, go, advance, canRun: () => mayRun && view.verdict.status !== "violated", wantsCounterexample, playCounterexample });
 
 const act = {
   take: (step) => change("look", { take: step }),
   lose: (packet) => change("lose", { packet }),
   begin: (step) => change("look", { take: step, anew: true }),
-  choose: (constants) => change("choose", { constants }),
-  crash: (node) => injectFault("crash", { node }),
-  partition: (nodes) => injectFault("partition", { nodes }),
-  request: () => injectFault("request", {}),
+  choose(constants) {
+    hasChosenConstants = true;
+    change("choose", { constants });
+  },
+  crash: (node) => injectFault("crash", () => ({ node })),
+  partition: (regroup) => injectFault("partition", () => ({ nodes: regroup(view.scene.isolated) })),
+  request: () => injectFault("request", () => ({})),
   refuse(why, bound, step) {
     announce(why);
     const written = bound.slice(bound.lastIndexOf("(")); // the bound as written in the spec, without the field name before it
@@ -59,7 +64,7 @@ const act = {
         const at = view.at;
         const longer = await ask("append", { run: view.run, at, steps: answer.steps });
         show(await ask("look", { run: longer.run, at }), true);
-      } else tools();
+      } else draw();
       announce(answer.said);
     } catch (error) {
       asked.hunting = false;
@@ -99,9 +104,24 @@ async function change(question, data, shouldRun = false) {
   }
 }
 
-// A cluster that was running, or had run to a stop, goes on after the fault.
-function injectFault(question, data) {
-  return change(question, data, player.isRunning() || Boolean(view.stopped));
+// A fault applies to the state that the previous one leaves. A cluster that was running, or had run to a stop, goes on after it.
+function injectFault(question, describe) {
+  pending = pending.then(() => change(question, describe(), player.isRunning() || Boolean(view.stopped)));
+}
+
+// Free play injects no faults, so it would rarely show what is wrong with a broken variant.
+function wantsCounterexample() {
+  return mayRun && view.about.broken && view.about.cluster && view.chart.rows.length === 1 && !view.scene.isolated.length;
+}
+
+async function playCounterexample() {
+  if (asked.hunting) return;
+  const story = !view.about.given.length && !hasChosenConstants && view.stories[0];
+  if (story) await change("look", { run: story.run, at: 0 });
+  else await act.hunt();
+  if (view.chart.rows.length === 1) return showTools();
+  setDrawer(false);
+  player.toggle();
 }
 
 async function advance() {
@@ -136,15 +156,19 @@ function show(next, push) {
   if (view?.run !== next.run || comparison?.frames[Math.min(next.at, comparison.frames.length - 1)] === null) comparison = null;
   view = next;
   showError(null);
-  if (!saved) {
-    const last = view.chart.rows.length - 1;
-    const link = "#" + (view.at === last ? "" : `at=${view.at}&`) + "run=" + view.run;
-    if (link !== location.hash) history[push ? "pushState" : "replaceState"](null, "", link);
-  }
+  updateAddress(push);
   if (opened.name) explain(opened.name);
   draw(isNextStep);
   announce(`Step ${view.at} of ${view.chart.rows.length - 1}. ${byId("caption").firstChild.textContent} ${view.verdict.title}`);
   if (other && !comparison) compare(other);
+}
+
+function updateAddress(push) {
+  const at = view.at === view.chart.rows.length - 1 ? "" : `at=${view.at}&`;
+  const link = `#${at}${other && `beside=${encodeURIComponent(other)}&`}run=${view.run}`;
+  const address = new URL(link, location.href);
+  address.searchParams.delete("compare"); // the fragment says so now, and a reload must not undo a change
+  if (!saved && address.href !== location.href) history[push ? "pushState" : "replaceState"](null, "", address);
 }
 
 async function explain(name) {
@@ -174,6 +198,7 @@ async function compare(name) {
     if (answer) comparison = answer;
     else other = "";
   }
+  updateAddress(false);
   draw();
 }
 
@@ -225,6 +250,11 @@ function draw(isNextStep = false) {
   showRow(scrolled);
 }
 
+function showTools() {
+  setDrawer(true);
+  byId("tools").scrollIntoView({ block: "nearest" });
+}
+
 function changeBound() {
   setDrawer(true);
   act.refuse(view.verdict.text, view.verdict.bound);
@@ -234,11 +264,13 @@ const paragraphs = () => (isExercise ? [] : view.about.doc.replace(/^Broken:\s*(
 const withoutDecisiveStep = (all) => ({ ...all, chart: { ...all.chart, rows: all.chart.rows.map((row) => ({ ...row, late: "" })) } });
 
 function captionParts() {
-  const { caption, narration } = view.scene;
+  const { caption, narration, handler } = view.scene;
   const text = (!isExercise && narration) || (view.at === 0 && paragraphs()[0]) || caption;
   const isEmpty = view.chart.rows.length === 1 && !saved;
-  const hint = mayRun && h("p", { class: "featured faint" }, "Press Play to let it run, or choose its steps in Controls.");
-  return [h("p", {}, prose(text)), tasksPart(), isEmpty && (featuredPart() || hint)];
+  const advice = asked.hunting ? "Searching for a counterexample …" : `Press Play to ${wantsCounterexample() ? "see it fail" : "let it run"}, or choose its steps in Controls.`;
+  const hint = mayRun && h("p", { class: "featured faint" }, advice);
+  const rule = text === caption && handler && h("p", { class: "handler" }, prose(handler));
+  return [h("p", {}, prose(text)), rule, tasksPart(), isEmpty && (featuredPart() || hint)];
 }
 
 // What the tasks do in this step, and where each waits after it.
@@ -335,7 +367,7 @@ function deliver(index) {
 }
 
 async function copy(event) {
-  const button = event.target;
+  const button = event.currentTarget;
   try {
     await navigator.clipboard.writeText(location.href);
   } catch {
@@ -398,7 +430,7 @@ async function open() {
     forget();
     aim = comparison = null; // the editor may have changed the protocol
     if (isFirst) setDrawer(next.chart.rows.length === 1 && opening.drawer);
-    if (isFirst && query.get("compare") === "1" && !isExercise) other = next.about.correct || "";
+    if (isFirst && !isExercise) other = given.get("beside") || (query.get("compare") === "1" && next.about.correct) || "";
     show(next, false);
   } catch (error) {
     if (!view && (featured || linked.run)) await ask("look", {}).then((next) => show(next, true), () => {});

@@ -8,15 +8,32 @@ const MAX_AGE = 3; // in steps; a message in flight for longer is only counted
 const MAX_ITEMS = 4;
 const TRAVEL_MS = 650;
 
+// A picture may write "n1" for n1.
+const resolveName = (frame, name) => frame.state.cards.find((card) => `'${card.name}'` === name)?.name ?? name;
+
+const findRoles = (frame) => new Map(frame.picture.filter((view) => view.view === "role").map((view) => [resolveName(frame, view.node), view]));
+
+// The nodes as a list, and the messages of the step, for half a stage. Nothing is drawn unless every node has a role.
+export function drawRoster(frame) {
+  const roles = findRoles(frame);
+  const cards = frame.state.cards.filter((card) => card.node);
+  if (!cards.length || !cards.every((card) => roles.has(card.name))) return null;
+  const groups = Map.groupBy(frame.scene.messages.filter((message) => message.fate !== "waiting"), ({ from, text, fate }) => JSON.stringify([from, text, fate]));
+  const packets = [...groups.values()].map((group) => drawMessage({ ...group[0], to: group.map((message) => message.to).join(", ") }, new Map(), {}));
+  const roster = h("div", { class: "roster" }, cards.map((card) => drawNode(frame, card, roles.get(card.name), {})), packets);
+  whenLaidOut(roster, () => fit(roster, [], [1, 0.9, 0.8]));
+  return roster;
+}
+
 export function drawCluster(frame, motion, controls) {
-  const resolve = (name) => frame.state.cards.find((card) => `'${card.name}'` === name)?.name ?? name; // a picture may write "n1" for n1
-  const roles = new Map(frame.picture.filter((view) => view.view === "role").map((view) => [resolve(view.node), view]));
+  const resolve = (name) => resolveName(frame, name);
+  const roles = findRoles(frame);
   const added = [...roles.keys()].filter((name) => !frame.state.cards.some((card) => card.name === name));
   const cards = [...added.map((name) => ({ name, marks: [], hint: [], fields: [] })), ...frame.state.cards];
   // Beside a picture, a process shows only how far it is. Its line and its locals are in the drawer.
   if (frame.picture.length) for (const card of cards) if (card.progress && !roles.has(card.name)) roles.set(card.name, { status: card.progress });
   const services = cards.filter((card) => card.service).length;
-  const nodes = new Map(cards.map((card) => [card.name, drawNode(card, roles.get(card.name), card.name === frame.scene.actor, frame.scene.timers.filter((timer) => timer.node === card.name), controls)]));
+  const nodes = new Map(cards.map((card) => [card.name, drawNode(frame, card, roles.get(card.name), controls)]));
   const isIsolated = (name) => frame.scene.isolated.includes(name);
   const all = frame.scene.messages.map((message) => ({ ...message, from: resolve(message.from), to: resolve(message.to), isHeld: "index" in message && isIsolated(message.from) !== isIsolated(message.to) }));
   const recent = all.filter((message) => message.fate === "waiting" && !message.isHeld && message.age <= MAX_AGE).slice(0, MAX_WAITING);
@@ -77,7 +94,9 @@ export function drawFields(fields) {
   return panel;
 }
 
-function drawNode(card, role, isActor, timers, controls) {
+function drawNode(frame, card, role, controls) {
+  const timers = frame.scene.timers.filter((timer) => timer.node === card.name);
+  const isBlocked = frame.verdict.blocked?.includes(card.name);
   const marks = card.marks.filter((mark) => mark !== "down");
   const isDownShown = role && /\b(down|crashed)\b/.test(`${role.role} ${role.status}`);
   const hint = card.hint.filter((part) => part !== "" && part.row?.length !== 0);
@@ -85,10 +104,10 @@ function drawNode(card, role, isActor, timers, controls) {
   const details = role
     ? [role.role && h("span", { class: "role" }, role.role), role.status && h("span", {}, role.status)]
     : h("span", { class: "fields" }, card.progress && h("span", { class: "field faint" }, card.progress), marks.length > 0 && h("span", { class: "field role" }, marks.join(", ")), hint.length ? hint.map((part) => h("span", { class: "field" }, value(typeof part === "string" ? words(part) : part))) : fields.map(drawField), h("span", { class: "more" }));
-  const options = { class: `node tone-${card.down ? "muted" : (role?.tone ?? "plain")}` + (card.down ? " crashed" : "") + (isActor ? " actor" : "") + (card.service ? " service" : ""), "data-node": card.name };
+  const options = { class: `node tone-${card.down ? "muted" : isBlocked ? "warn" : (role?.tone ?? "plain")}` + (card.down ? " crashed" : "") + (card.name === frame.scene.actor ? " actor" : "") + (frame.scene.isolated.includes(card.name) ? " isolated" : "") + (card.service ? " service" : ""), "data-node": card.name };
   const nameParts = nodeName(card.name).split(/(?=\[)/).map((part) => [part, h("wbr")]); // `replicas[n1]` may wrap at its key
   const button = controls.select && { type: "button", "data-key": "node " + card.name, title: "Show its steps and fields", onclick: () => controls.select(card.name) };
-  return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), nameParts), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details, timers.length > 0 && h("span", { class: "timers" }, timers.map(drawTimer)));
+  return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), nameParts), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details, isBlocked && h("span", { class: "role" }, "■ blocked"), timers.length > 0 && h("span", { class: "timers" }, timers.map(drawTimer)));
 }
 
 // The dial shows how much of the timer's wait is left.
@@ -137,18 +156,20 @@ function isBrokenWord(text) {
 }
 
 // Use the largest text that fits, down to the stage's base size. Then leave things out, with each reducer in turn.
-function fit(element, reducers) {
+// Only if that is not enough does the text get smaller.
+function fit(element, reducers, scales = [1.25, 1.12, 1]) {
   const overflows = () => element.scrollHeight > element.clientHeight + 1 || element.scrollWidth > element.clientWidth + 1;
   const rows = [...element.querySelectorAll(".nodes, .traffic")];
   for (const row of rows) row.classList.remove("tight");
   for (const field of element.querySelectorAll(".field")) field.hidden = false;
   for (const note of element.querySelectorAll(".more")) note.textContent = "";
-  for (const scale of [1.25, 1.12, 1]) {
+  for (const scale of scales) {
     element.style.fontSize = `${scale}em`;
     if (!overflows() && !rows.some(wraps) && ![...element.querySelectorAll(".field .text")].some(isBrokenWord)) return;
   }
   for (const row of rows.filter(wraps)) row.classList.add("tight");
   for (const reduce of reducers) while (overflows() && reduce());
+  for (const factor of [0.9, 0.8, 0.7]) if (overflows()) element.style.fontSize = `${factor * scales.at(-1)}em`;
 }
 
 // Hide one field of the highest list: the last one that the step has not changed, if there is one.

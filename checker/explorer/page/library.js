@@ -1,5 +1,6 @@
 // The start page's search field: shows only the protocols that match every word.
 const field = document.getElementById("search");
+const others = document.getElementById("others");
 const none = document.getElementById("none");
 
 function sift() {
@@ -18,6 +19,9 @@ function sift() {
     left += here;
   }
   none.hidden = left > 0;
+  // The other models unfold only if no reference matches.
+  others.hidden = !others.querySelector(".family:not([hidden])");
+  others.open = wanted.length > 0 && !document.querySelector(".references:not([hidden])");
 }
 
 field.addEventListener("input", sift);

@@ -18,7 +18,7 @@ const ICONS = {
 const icon = (name) => svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
 
 // `trace` has the current position `here()`, the `last()` one, and `go(position)`, after which `update` is called.
-// If it `canRun()`, then `advance()` adds a step at its end.
+// If it `canRun()`, then `advance()` adds a step at its end. If it `wantsCounterexample()`, Play calls `playCounterexample()` instead.
 export function createPlayer(trace) {
   let isPlaying = false;
   let isRunning = false; // true in free play; a trace that is only played back pauses at its end
@@ -38,8 +38,9 @@ export function createPlayer(trace) {
   const position = h("span", { id: "position" });
   const speedButton = h("button", { type: "button", id: "speed", title: "Speed (+ and -)", onclick: () => setSpeed((SPEEDS.indexOf(speed) + 1) % SPEEDS.length) });
   const screen = h("button", { type: "button", id: "full-screen", "aria-label": "Full screen", title: "Full screen (F)" }, icon("screen"));
+  const copy = h("button", { type: "button", class: "live", id: "copy", title: "Copy a link to this step" }, "Copy link");
   const bar = document.getElementById("bar");
-  bar.append(buttons.first, buttons.back, play, buttons.forward, buttons.last, scrubber, position, speedButton, screen);
+  bar.append(buttons.first, buttons.back, play, buttons.forward, buttons.last, scrubber, position, speedButton, copy, screen);
   bar.hidden = true;
   setSpeed(SPEEDS.indexOf(speed));
   pause();
@@ -68,6 +69,7 @@ export function createPlayer(trace) {
   }
 
   function toggle() {
+    if (!isPlaying && trace.wantsCounterexample()) return trace.playCounterexample();
     if (!isPlaying && trace.here() === trace.last() && trace.canRun()) return run(), trace.advance();
     setPlaying(!isPlaying && trace.last() > 0);
     if (isPlaying) trace.go(trace.here() < trace.last() ? trace.here() + 1 : 0);
@@ -89,5 +91,5 @@ export function createPlayer(trace) {
 
   const faster = () => setSpeed(SPEEDS.indexOf(speed) + 1);
   const keys = { " ": toggle, ArrowRight: moves.forward, PageDown: moves.forward, ArrowLeft: moves.back, PageUp: moves.back, Home: moves.first, End: moves.last, "+": faster, "=": faster, "-": () => setSpeed(SPEEDS.indexOf(speed) - 1) };
-  return { update, pause, run, keys, isRunning: () => isRunning, speed: () => speed };
+  return { update, pause, run, toggle, keys, isRunning: () => isRunning, speed: () => speed };
 }

@@ -9,7 +9,7 @@ const lookUp = (table, key) => (Object.hasOwn(table, key) ? table[key] : null);
 const isFile = location.protocol === "file:";
 
 export const exercise = lookUp(exercises, query.get("exercise"));
-export const spec = exercise?.spec ?? (query.get("spec") || "two-phase-commit");
+export const spec = exercise?.spec ?? (query.get("spec") || "reference-two-phase-commit");
 // Taking the next step would answer a prediction, and a changed trace has another point of no return.
 export const saved = ["predict", "too late"].includes(exercise?.kind);
 export const isLive = !saved && !isFile;

@@ -1,5 +1,5 @@
 // Draws the stage: one protocol with its nodes and its picture, or two protocols side by side.
-import { drawCluster, drawFields } from "./cluster.js";
+import { drawCluster, drawFields, drawRoster } from "./cluster.js";
 import { h, prose } from "./dom.js";
 import { drawListing } from "./listing.js";
 import { drawPicture } from "./pictures.js";
@@ -8,7 +8,7 @@ const SIGNS = { violated: "✖", blocked: "■", bounded: "▲", stopped: "■" 
 
 const hasPicture = (frame) => frame.picture.some((view) => !["role", "message"].includes(view.view));
 
-// `motion` is the speed at which messages travel, or 0. With `pictureOnly`, a picture replaces the nodes.
+// `motion` is the speed at which messages travel, or 0. With `pictureOnly`, the nodes are only listed beside a picture.
 export function drawScene(frame, motion, controls, pictureOnly = false) {
   const isDrawn = frame.picture.some((view) => !["role", "message", "banner"].includes(view.view));
   // A spec's own picture shows its services, and takes the room of the source.
@@ -17,7 +17,8 @@ export function drawScene(frame, motion, controls, pictureOnly = false) {
   const hasListing = !isDrawn && !pictureOnly && frame.listing.length > 0;
   const messages = isDrawn || frame.scene.messages.length ? frame.scene.messages : frame.scene.calls;
   const shown = { ...frame, state: { cards, shared }, scene: { ...frame.scene, messages } };
-  const nodes = (cards.length > 0 || frame.picture.some((view) => view.view === "role")) && !(pictureOnly && isDrawn) && drawCluster(shown, motion, controls);
+  const hasNodes = cards.length > 0 || frame.picture.some((view) => view.view === "role");
+  const nodes = pictureOnly && isDrawn ? drawRoster(shown) : hasNodes && drawCluster(shown, motion, controls);
   const panels = [
     hasListing && drawListing(frame.listing, frame.scene.actor),
     !isDrawn && shared.length > 0 && drawFields(shared),
@@ -41,7 +42,7 @@ export function drawComparison(view, name, comparison, otherName, motion) {
       "section",
       { class: "side " + (isBroken ? "broken" : "correct") },
       h("h2", {}, h("b", {}, isBroken ? "Broken" : shown?.verdict.status === "violated" ? "Fails here" : "Original"), " ", title.split(/[\\/]/).pop()),
-      shown ? drawScene({ ...shown, scene: { ...shown.scene, isolated: view.scene.isolated } }, speed, {}, true) : h("div"),
+      shown ? drawScene(shown, speed, {}, true) : h("div"),
       hasDiverged && divergence.method ? drawSource(divergence, index) : drawConstants(comparison.constants[index]) || drawCode(shown),
       h("p", { class: "strip " + verdict.status }, verdictParts(verdict.status === "violated" ? { ...verdict, text: "" } : verdict)),
     );

@@ -19,7 +19,7 @@ function cardOf(card, steps, act) {
   return h(
     "article",
     { class: "card panel" + (card.down ? " down" : ""), "data-group": card.name, "aria-label": card.name },
-    h("h2", {}, card.name, card.down && h("span", { class: "mark bad" }, "down"), card.marks.filter((mark) => mark !== "down").map((mark) => h("span", { class: "mark" }, mark))),
+    h("h2", {}, card.name, card.role && h("span", { class: "faint" }, " ", card.role), card.down && h("span", { class: "mark bad" }, "down"), card.marks.filter((mark) => mark !== "down").map((mark) => h("span", { class: "mark" }, mark))),
     folded && h("p", { class: "hint" }, card.hint.map((item) => (item.row && !item.row.length ? h("span", { class: "faint", title: "nothing yet" }, "[ ]") : value(item)))),
     folded ? h("details", { "data-keep": "fields " + card.name }, h("summary", {}, "all fields"), fieldsOf(card.fields, card.down)) : fieldsOf(card.fields, card.down),
     h("div", { class: "steps live" }, steps.map((step) => stepButton(step, card.name, act))),
