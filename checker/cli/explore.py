@@ -81,9 +81,6 @@ def command(
     Indicators show which properties hold, and why. The page is served only to this machine and works offline.
     Press Ctrl-C to stop.
     """
-    from checker.explorer.explorer import Explorer
-    from checker.library.discovery import find
-
     if site is not None:
         if constants:
             click.echo("warning: --site ignores -c; each page starts with its spec's defaults", err=True)
@@ -98,8 +95,7 @@ def command(
             )
         serve(None, "", port, no_open)
         return
-    explorer = Explorer(spec, find(spec), constants)
-    link = _find_initial_link(explorer, trace_file, name)
+    explorer, link = _open_explorer(spec, constants, trace_file, name)
     explorer.look({"run": link})  # report errors in the spec in the terminal, not on the page
     if save is not None:
         save_page(explorer, link, save)
@@ -123,13 +119,22 @@ def _write_site(spec: str | None, folder: Path, pyodide: Path | None, includes: 
     )
 
 
-def _find_initial_link(explorer: Explorer, trace_file: str | None, name: str | None) -> str:
-    """Return the link to the trace that --load-trace or --property selects, or "" for none."""
+def _open_explorer(
+    spec: str, constants: tuple[str, ...], trace_file: str | None, name: str | None
+) -> tuple[Explorer, str]:
+    """Return the explorer, and the link to the trace that --load-trace or --property selects, or "" for none."""
+    from checker.cli.replay import list_steps_if_orphaned
+    from checker.explorer.explorer import Explorer
+    from checker.library.discovery import find
     from checker.tools.replay.trace_files import read_trace_file
 
-    if trace_file is not None:
-        return explorer.link_of_file(read_trace_file(trace_file, name))
-    return "" if name is None else explorer.link_of_property(name)
+    if trace_file is None:
+        explorer = Explorer(spec, find(spec), constants)
+        return explorer, "" if name is None else explorer.link_of_property(name)
+    recorded = read_trace_file(trace_file, name)
+    with list_steps_if_orphaned(spec, recorded):
+        explorer = Explorer(spec, find(spec), constants)
+        return explorer, explorer.link_of_file(recorded)
 
 
 def show_real_nodes(player: Player | None, page: str | None, *, is_served: bool) -> None:

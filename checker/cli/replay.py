@@ -1,5 +1,7 @@
 """`quorate replay`: follow a recorded trace through a spec, step by step."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import click
@@ -10,6 +12,7 @@ from checker.cli.streams import Command
 if TYPE_CHECKING:
     from checker.frontend.declared import Declaration
     from checker.result.trace import Trace
+    from checker.tools.replay.recorded import RecordedTrace
     from checker.tools.replay.replay import Replay
 
 
@@ -62,9 +65,9 @@ def command(
         if form == "text":
             raise click.UsageError("--output requires --format mermaid or svg")
         check_writable("--output", output)
-    cls = find(spec)
     recorded = read_trace_file(trace, name)
-    model = instantiate_recorded(cls, recorded.constants, constants)
+    with list_steps_if_orphaned(spec, recorded):
+        model = instantiate_recorded(find(spec), recorded.constants, constants)
     result = replay(declare(model), recorded)
     declaration = result.declaration
     assert declaration is not None
@@ -76,6 +79,21 @@ def command(
         echo(_draw_diagram(declaration, result, form), output)
         click.echo(report, err=True, nl=False)
     ctx.exit(0 if result else 1)
+
+
+@contextmanager
+def list_steps_if_orphaned(spec: str, recorded: RecordedTrace) -> Iterator[None]:
+    """Wrap the code that loads a trace's spec. If the library has deleted it, print the steps before the error."""
+    from checker.cli.output import echo, terminal_style
+    from checker.report.recorded_steps import render_steps
+    from checker.tools.replay.orphaned import OrphanedTrace, detect_orphaned
+
+    try:
+        with detect_orphaned(spec, recorded):
+            yield
+    except OrphanedTrace:
+        echo(render_steps(recorded, **terminal_style()))
+        raise
 
 
 def _build_trace(declaration: Declaration, result: Replay) -> Trace:

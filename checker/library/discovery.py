@@ -17,6 +17,7 @@ import pkgutil
 import re
 import sys
 from collections.abc import Callable, Iterator
+from difflib import get_close_matches
 from functools import lru_cache
 from importlib.machinery import SourceFileLoader
 from importlib.util import module_from_spec, spec_from_file_location
@@ -39,6 +40,7 @@ from checker.lang.owners import adopt
 from checker.library import spec_imports
 from checker.library.import_advice import import_advice
 from checker.library.imports import ROOT, loaded_by_path
+from checker.library.manifest import read_table
 from checker.library.neighbours import preferring_neighbours
 
 SPECS = Path(ROOT, "specs")
@@ -46,6 +48,12 @@ SPECS = Path(ROOT, "specs")
 
 COMMAND_LINE = "command line"
 """The file name used for locations on the command line."""
+
+TYPO_SIMILARITY = 0.85
+"""Minimum similarity, from 0 to 1, at which a name counts as a misspelling of an id."""
+
+MIN_WORD_LENGTH = 3
+"""Minimum length of a word that says something about a spec's subject."""
 
 
 @frozen
@@ -175,9 +183,40 @@ def _find_by_importing(spec: str) -> type[Model[Any]]:
         "call/unknown-spec",
         f"there is no spec `{spec}` in the library",
         why="A spec is an id that `quorate list` shows, or path/to/file.py[:ClassName].",
-        instead=suggestion(spec, [reference] if (reference := f"reference-{spec}") in models else models),
+        instead=_suggest_spec(spec, entries),
         at=on_command_line(spec),
     )
+
+
+def _suggest_spec(name: str, entries: list[Entry]) -> str:
+    """Suggest the id that `name` may misspell, and the reference implementation on its subject."""
+    ids = {entry.id for entry in entries}
+    if f"reference-{name}" in ids:
+        return f"Did you mean `reference-{name}`?"
+    reference = _find_reference(name, entries)
+    if reference is None:
+        return suggestion(name, ids)
+    closest = next(iter(get_close_matches(name, ids, n=1, cutoff=TYPO_SIMILARITY)), reference)
+    also = "" if closest.startswith(reference) else f" The reference implementation is `{reference}`."
+    return f"Did you mean `{closest}`?{also}"
+
+
+def _find_reference(name: str, entries: list[Entry]) -> str | None:
+    """Return the id of the only reference implementation that the words of `name` select, or None.
+
+    Each word narrows the candidates, unless it matches none. Ids decide before descriptions do.
+    """
+    references = {reference["spec"] for reference in read_table("reference")}
+    candidates = [entry for entry in entries if entry.id in references]
+    words = [word for word in re.findall(r"[a-z]+", name.lower()) if len(word) >= MIN_WORD_LENGTH]
+    for texts in (
+        {entry.id: entry.id for entry in candidates},
+        {entry.id: (entry.cls.__doc__ or "").partition("\n")[0] for entry in candidates},
+    ):
+        for word in words:
+            matching = [entry for entry in candidates if re.search(rf"\b{word}", texts[entry.id].lower())]
+            candidates = matching or candidates
+    return candidates[0].id if len(candidates) == 1 else None
 
 
 # -- models of a module --

@@ -43,6 +43,11 @@ def import_advice(error: BaseException) -> str:
 
 def _advise_missing_module(name: str) -> str:
     package = name.partition(".")[0].lower()
+    if (module := name.removeprefix("quorate.")).startswith("specs."):
+        return (
+            f"The library has no module `{module}`. If an earlier version had it, copy what you need from "
+            "there into your spec; the changelog lists the deleted specs."
+        )
     if "quorate" in package or package == "checker":  # Quorate, quorate_lang, pyquorate, Checker
         return "Write `from quorate import ...`: the whole public API is in that module."
     return f"Install `{name}`, or put it beside the file. Most specs import only from quorate and the standard library."

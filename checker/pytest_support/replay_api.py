@@ -22,6 +22,7 @@ from checker.library.constants import instantiate_recorded
 from checker.library.discovery import find
 from checker.report.replay import render
 from checker.tools.replay import replay as replaying
+from checker.tools.replay.orphaned import detect_orphaned
 from checker.tools.replay.recorded import rename_property
 from checker.tools.replay.trace_files import read_trace_file
 
@@ -65,8 +66,11 @@ def replay(
     Raises SpecError for an error in the spec, and CallError for a file that has no such counterexample.
     """
     recorded = read_trace_file(os.fspath(trace), property)
-    model = find(spec) if isinstance(spec, str) else spec
-    if isinstance(model, type) and issubclass(model, Model):
+    model = spec
+    if isinstance(model, str):
+        with detect_orphaned(model, recorded):
+            model = instantiate_recorded(find(model), recorded.constants)
+    elif isinstance(model, type) and issubclass(model, Model):
         model = instantiate_recorded(model, recorded.constants)
     declaration = declare(model)
     names = [prop.name for prop in (*declaration.properties, *declaration.lemmas) if prop.kind != "sometimes"]

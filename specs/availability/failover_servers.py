@@ -25,7 +25,7 @@ Guarantees and their assumptions:
     failover_server.py   the protocol of one node
     failover_servers.py  the cluster model, its properties, and broken variants
 
-In `specs.availability.failover` an external service appoints primaries, and one surviving replica is enough.
+In `specs.reference.failover` a separate service appoints the primary.
 
 Modelling decisions.
 

@@ -329,18 +329,6 @@ class FailureDetectorFixedTimeout(FailureDetector):
 
 
 @frozen
-class FailureDetectorSketch(FailureDetector):
-    """Broken: the textbook sketch: one timer, and a node counts as failed once it expires.
-
-    In the sketch a node is either alive or failed, and late heartbeats are not considered. So a node that was
-    late once is suspected forever.
-    """
-
-    def heard(self, watch: Watch) -> Watch:
-        return watch if watch.suspected else super().heard(watch)
-
-
-@frozen
 class FailureDetectorWaitsForTheFirst(FailureDetector):
     """Broken: monitoring starts at the first heartbeat, so an earlier crash is never detected.
 

@@ -22,37 +22,6 @@ from checker.lang.views import (
 # -- failover -------------------------------------------------------------------------------------
 
 
-def draw_failover(model: Any, s: Any) -> Picture:
-    """The replicas' logs, below the writes that clients know to be acknowledged."""
-    current = s.configurations[-1]
-
-    def draw_role(r: Any) -> Role:
-        status = "silent" if r in s.silent else f"epoch {s.local[r].epoch}"
-        if r not in current.members:
-            return (
-                Role(r, "old primary", status, "warn")
-                if model.is_primary(s, r)
-                else Role(r, "removed", status, "muted")
-            )
-        if r == current.primary:
-            return Role(r, "primary", status, "muted" if r in s.silent else "active")
-        return Role(r, "backup", status, "muted" if r in s.silent else "plain")
-
-    roles = [draw_role(r) for r in s.local]
-    rows = {
-        Cell(role.node, role.role, role.tone): [Cell(w, color=w) for w in s.local[role.node].log]
-        for role in roles
-    }
-    rows[Cell("clients", "acknowledged")] = [Cell(f"{w} ✓", tone="good", color=w) for w in s.acknowledged]
-    lost = [w for w in s.acknowledged if w not in s.local[current.primary].log]
-    banner = Banner(f"Epoch {len(s.configurations)}: {current.primary} is the primary.")
-    if lost:
-        banner = Banner(
-            f"{format_value(lost)} was acknowledged, but the new primary {current.primary} lacks it.", "bad"
-        )
-    return [*roles, Grid(rows, [f"entry {index + 1}" for index in range(model.writes)]), banner]
-
-
 def draw_failover_servers(model: Any, w: Any) -> Picture:
     """The epoch and the copy of each node."""
 
@@ -173,11 +142,6 @@ def describe_heartbeat_step(model: Any, step: TraceStep) -> str | None:
 
 
 CAPTIONS = {
-    "primary_takes_over": "{r} starts as the primary of epoch {epoch}",
-    "client_writes": "Primary {r} appends {w}, and sends its log to the backups",
-    "client_reads": "{r} answers a read from its own log",
-    "service_leaves_out": "The service removes the silent {gone}; {primary} is the primary of the next epoch",
-    "replica_falls_silent": "{r} falls silent: it has crashed, is paused, or is cut off",
     "network_settles": "The network settles: from now on, delays are bounded",
     "process_crashes": "{p} crashes",
 }
@@ -185,16 +149,11 @@ CAPTIONS = {
 
 
 def describe_step(model: Any, step: TraceStep) -> str:
-    """Describe a step of `failover` or `failure-detector`."""
+    """Describe a step of `failure-detector`."""
     before, after, arguments = step.before, step.after, step.arguments
     match step.action:
-        case "primary_acknowledges":
-            return f"{model.primary(before, arguments['m'].epoch)} acknowledges {format_value(after.acknowledged)} to the clients"
-        case "backup_stores":
-            m = arguments["m"]
-            return f"{arguments['r']} stores the log of epoch {m.epoch}: {format_value(m.log)}"
         case "time_passes":
-            watches = getattr(after, "watch", {})
+            watches = after.watch
             new = [(p, q) for p, q in watches if watches[p, q].suspected and not before.watch[p, q].suspected]
             return "One tick passes" + "".join(f"; {p} now suspects {q}" for p, q in new)
         case "heartbeat_arrives":
@@ -210,7 +169,6 @@ def describe_step(model: Any, step: TraceStep) -> str:
 
 
 HOOKS = {
-    "Failover": {"picture": draw_failover, "caption": describe_step},
     "FailoverServers": {
         "picture": draw_failover_servers,
         "caption": describe_failover_server_step,

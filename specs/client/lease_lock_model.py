@@ -1,8 +1,8 @@
 """A model of `LeaseLock`: clients acquire a lock, read a counter, renew, write the counter plus one, and release.
 
 Modelling decisions. Any amount of time can pass at any await, so clients can pause. Calls can time out, and with `late`
-take effect later. The clocks do not drift; `pessimistic-lock` models that. The real client renews from a thread, and
-this one between its other calls.
+take effect later. The clocks do not drift; `reference-pessimistic-lock` models that. The real client renews from a
+thread, and this one between its other calls.
 
 No lease survives arbitrary pauses and timeouts, so each liveness property states which of them it rules out.
 """

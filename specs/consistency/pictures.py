@@ -142,39 +142,6 @@ def draw_timestamp_replicas(model: Any, w: Any) -> Picture:
 # -- abstract stores ------------------------------------------------------------------------------
 
 
-def _format_request(request: Any) -> str:
-    return f"reads {request.key}" if request.value is None else f"writes {request.key} = {request.value}"
-
-
-def draw_store(model: Any, s: Any) -> Picture:
-    """The requests that each replica has applied, and the clients that wait."""
-    cells = [Cell(_format_request(op.request), f"by {op.node}", color=op.node) for op in s.history]
-    waiting = {op.node for op in s.history if not op.replies}
-    roles = [
-        Role(r, "cut off" if r in s.cut else "replica", *(("client waits", "warn") if r in waiting else ()))
-        for r in s.applied
-    ]
-    rows = {r: [cells[position] for position in applied] for r, applied in s.applied.items()}
-    return [
-        *roles,
-        Grid({"history": cells, **rows}, title="All requests, and those that each replica has applied"),
-    ]
-
-
-def describe_store_step(model: Any, step: TraceStep) -> str | None:
-    """Describe a step of an abstract store."""
-    r, position = step.arguments["r"], step.arguments.get("position", -1)
-    if step.action == "network_cuts":
-        return f"{r} is cut off from the others"
-    op = step.after.history[position]
-    text = f"client of {op.node} {_format_request(op.request)}"
-    if op.node == r and op.request.value is None:
-        text += "".join(f" and gets {'nothing' if value is None else value}" for value in op.replies)
-    if step.action == "replica_applies":
-        return f"{r} applies a request: the {text}"
-    return f"The {text}{'' if op.replies else ', and waits'}"
-
-
 def draw_abstract_causal_store(model: Any, s: Any) -> Picture:
     """The writes that each replica has applied, by timestamp; those that reads return are highlighted."""
     rows = {
@@ -195,7 +162,6 @@ HOOKS = {
         "caption": describe_causal_step,
         "message_label": label_message,
     },
-    "LinearizableStore": {"picture": draw_store, "caption": describe_store_step},
     "TimestampReplicas": {
         "picture": draw_timestamp_replicas,
         "caption": describe_gossip,

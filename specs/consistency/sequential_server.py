@@ -1,6 +1,6 @@
 """A sequentially consistent store, one server: Zab orders the writes, and reads are local.
 
-Sources: those of `specs.consistency.linearizable_store` and `specs.consensus.zab_store_server`. ZooKeeper serves
+Sources: those of `specs.reference.sequential_store` and `specs.consensus.zab_store_server`. ZooKeeper serves
 reads in the same way. See `specs.consistency.sequential_servers` for the guarantees.
 """
 

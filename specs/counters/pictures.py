@@ -9,7 +9,6 @@ from checker.lang.views import (
     Banner,
     Cell,
     Grid,
-    Hub,
     Message,
     Picture,
     Role,
@@ -26,9 +25,6 @@ def _draw_entries(payload: Any) -> list[Cell]:
     """Draw a payload with one cell for each replica's entry."""
     if hasattr(payload, "ups"):
         return [Cell(f"+{payload.ups[r]} -{payload.downs[r]}", color=r) for r in payload.ups]
-    if isinstance(payload, frozenset):  # conflicting versions
-        versions = sorted((one.version for one in payload), key=str)
-        return [Cell(" or ".join(str(version[r]) for version in versions), color=r) for r in versions[0]]
     return [Cell(count, color=r) for r, count in payload.items()]
 
 
@@ -107,46 +103,6 @@ def describe_state_based_step(model: Any, step: TraceStep) -> str | None:
 
 
 # -- compare-and-swap -----------------------------------------------------------------------------
-
-
-def draw_cas_counter(model: Any, s: Any) -> Picture:
-    """The shared counter, and what each client has read."""
-
-    def draw_client(c: Any, local: Any) -> Cell:
-        if local.phase.value == "swapping":
-            is_stale = local.value != s.value
-            return Cell(
-                c, f"read {local.value}{', now stale' if is_stale else ''}", "warn" if is_stale else "active"
-            )
-        return (
-            Cell(c, f"stored {local.value}", "good")
-            if local.phase.value == "returning"
-            else Cell(c, local.phase)
-        )
-
-    clients = [draw_client(*item) for item in s.local.items()]
-    tally = Banner(
-        f"Increments so far: {s.effects}, modulo {model.wrap}.", "plain" if s.effects == s.value else "bad"
-    )
-    roles = [Role(cell.value, "client", cell.note, cell.tone) for cell in clients]
-    return [*roles, Hub(Cell(f"counter = {s.value}", "shared memory"), clients), tally]
-
-
-def describe_cas_step(model: Any, step: TraceStep) -> str | None:
-    """Describe a client's step on the shared counter."""
-    c, before, after = step.arguments.get("c"), step.before, step.after
-    match step.action:
-        case "client_calls":
-            return f"{c} starts an increment"
-        case "client_reads":
-            return f"{c} reads the counter: {before.value}"
-        case "client_swaps" if after.local[c].phase.value == "reading":
-            return f"The swap of {c} fails: it read {before.local[c].value}, and the counter is now {before.value}"
-        case "client_swaps":
-            return f"The swap of {c} succeeds, and the counter is {after.value}"
-        case "client_returns":
-            return f"The increment of {c} returns {before.local[c].value}"
-    return None
 
 
 def draw_tagged_counter(model: Any, s: Any) -> Picture:
@@ -232,7 +188,6 @@ def describe_replicated_cas_step(model: Any, step: TraceStep) -> str | None:
 
 
 HOOKS = {
-    "CasCounter": {"picture": draw_cas_counter, "caption": describe_cas_step},
     "CounterReplicas": {
         "picture": draw_counter_replicas,
         "caption": describe_replica_step,

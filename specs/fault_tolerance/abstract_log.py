@@ -1,6 +1,6 @@
 """A write-ahead log with checkpoints, as the order in which data may be synced, acknowledged and discarded.
 
-Sources: those of `specs.fault_tolerance.check_and_recover`. `write-ahead-log-refinement` maps the code that runs to
+Sources: those of `specs.fault_tolerance.write_ahead_log`. `write-ahead-log-refinement` maps the code that runs to
 this spec.
 
 Modelling decisions.

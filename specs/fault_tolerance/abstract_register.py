@@ -1,7 +1,6 @@
 """A quorum register with several writers and without messages: timestamps order the requests.
 
 Sources: those of `specs.fault_tolerance.quorum_replica`. `quorum-replicas-refinement` maps those replicas to this spec.
-They cannot refine `quorum-register`, which has one writer.
 
 The properties give a linearization: sort the requests by timestamp, each write before its reads, and those in the
 order of their invocation.

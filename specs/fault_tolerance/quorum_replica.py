@@ -1,6 +1,6 @@
 """A key-value store with read and write quorums, one replica: it stores copies and coordinates requests.
 
-Sources: those of `specs.fault_tolerance.quorum_register`; Nancy Lynch and Alex Shvartsman, "Robust Emulation of
+Sources: those of `specs.reference.quorum_register`; Nancy Lynch and Alex Shvartsman, "Robust Emulation of
 Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts", FTCS 1997 (several writers).
 
 Reads and writes both have two phases. The coordinator first asks a read quorum for its latest copy of the key.

@@ -1,7 +1,11 @@
 """The rules of a write-ahead log with checkpoints.
 
-`write_ahead_log_model.py` checks them on a disk that tears and loses writes, and `quorate.WriteAheadLog` runs them on
-real files. `check_and_recover.py` explains the protocol.
+Sources: Jim Gray and Andreas Reuter, "Transaction Processing: Concepts and Techniques", 1993, chapters 9 to 11;
+Thanumalayan Sankaranarayana Pillai and others, "All File Systems Are Not Created Equal: On the Complexity of Crafting
+Crash-Consistent Applications", OSDI 2014.
+
+`write_ahead_log_model.py` checks the rules on a disk that tears and loses writes, and `quorate.WriteAheadLog` runs them on
+real files. `specs.reference.checkpoint_recovery` explains the protocol.
 """
 
 from typing import Any, NamedTuple, Protocol

@@ -1,6 +1,6 @@
 """A lock with leases and fencing tokens, as one state machine that also holds the protected data.
 
-Sources: those of `specs.locks.pessimistic_lock`, where the lock service and the resource are separate.
+Sources: those of `specs.reference.pessimistic_lock`, where the lock service and the resource are separate.
 `store-locks-refinement` maps the store's state machine to this spec.
 
 Modelling decisions.
@@ -11,12 +11,14 @@ Modelling decisions.
 
 from typing import Annotated
 
-from quorate import Between, Model, Size, action, always, evolve, frozen, initial, lemma, sometimes
-
-from specs.locks.mutex import Client
+from quorate import Between, Model, Size, Sort, action, always, evolve, frozen, initial, lemma, sometimes
 
 Time = Annotated[int, Between(0, "max_time")]
 Token = Annotated[int, Between(0, "max_token")]
+
+
+class Client(Sort, label="c"):
+    """A client that needs exclusive access for a while."""
 
 
 @frozen

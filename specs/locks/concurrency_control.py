@@ -1,4 +1,4 @@
-"""The properties shared by two-phase locking, timestamp ordering and optimistic locking.
+"""The properties shared by two-phase locking and timestamp ordering.
 
 Source: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database
 Systems", 1987, chapter 2.
@@ -6,8 +6,6 @@ Systems", 1987, chapter 2.
 Each model derives from `ConcurrencyControl` and defines which of its transactions have committed. The
 properties of those transactions are stated in terms of `specs.locks.serialisation`, independently of the
 scheduler.
-
-`StrictConcurrencyControl` is for schedulers that also make transactions wait for the commits of others.
 """
 
 from abc import ABC, abstractmethod
@@ -28,7 +26,7 @@ class Recorded(Protocol):
 
 @frozen(slots=False)
 class ConcurrencyControl[S: Recorded](Model[S], ABC):
-    """Transactions that each commit once, and are serializable."""
+    """Transactions that each commit once, and are serializable. Schedules are strict: they use only committed data."""
 
     @abstractmethod
     def committed(self, s: S) -> frozenset[Transaction]:
@@ -52,11 +50,6 @@ class ConcurrencyControl[S: Recorded](Model[S], ABC):
     def lanes(self, s: S) -> tuple[Transaction, ...]:
         """A trace has a lane for each transaction."""
         return tuple(s.history.done)
-
-
-@frozen(slots=False)
-class StrictConcurrencyControl[S: Recorded](ConcurrencyControl[S], ABC):
-    """Strict schedules: transactions use only committed data, so each can be undone by itself."""
 
     @always
     def no_dirty_reads_or_writes(self, before: S, after: S) -> bool:

@@ -54,7 +54,7 @@ from quorate import (
     weakly_fair,
 )
 
-from specs.locks.concurrency_control import StrictConcurrencyControl
+from specs.locks.concurrency_control import ConcurrencyControl
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
 Timestamp = Annotated[int, Between(0, "transactions + 2 * items")]
@@ -81,7 +81,7 @@ class State:
 
 
 @frozen
-class TimestampOrdering(StrictConcurrencyControl[State]):
+class TimestampOrdering(ConcurrencyControl[State]):
     """Transactions with timestamps, and a scheduler that rejects a transaction that is too late."""
 
     transactions: Size[Transaction] = 2
@@ -181,7 +181,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
     def committed(self, s: State) -> frozenset[Transaction]:
         return frozenset(t for t in s.local if s.local[t].committed)
 
-    # -- safety, in addition to that of `StrictConcurrencyControl` --
+    # -- safety, in addition to that of `ConcurrencyControl` --
 
     @always
     def conflicts_follow_timestamp_order(self, s: State) -> bool:

@@ -56,7 +56,7 @@ from quorate import (
     weakly_fair,
 )
 
-from specs.locks.concurrency_control import StrictConcurrencyControl
+from specs.locks.concurrency_control import ConcurrencyControl
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
 
@@ -91,7 +91,7 @@ class State:
 
 
 @frozen
-class TwoPhaseLocking(StrictConcurrencyControl[State]):
+class TwoPhaseLocking(ConcurrencyControl[State]):
     """Transactions that lock what they use, and a scheduler that breaks deadlocks."""
 
     transactions: Size[Transaction] = 2
@@ -207,7 +207,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
     def committed(self, s: State) -> frozenset[Transaction]:
         return frozenset(t for t in s.local if s.local[t].phase is Phase.COMMITTED)
 
-    # -- safety, in addition to that of `StrictConcurrencyControl` --
+    # -- safety, in addition to that of `ConcurrencyControl` --
 
     @always
     def locks_are_compatible(self, s: State) -> bool:

@@ -197,7 +197,7 @@ State = SystemState[Node]
 
 @frozen
 class ReferencePessimisticLock(System[Node]):
-    """A lock with leases and fencing tokens, under which two clients increment a stored value."""
+    """A mutex with leases and fencing tokens, under which two clients increment a stored value."""
 
     nodes: int = 4
     lossy: bool = True

@@ -2,8 +2,7 @@
 
 from quorate import frozen, refines
 
-from specs.locks.abstract_lease import AbstractLease, Lease, Leases
-from specs.locks.mutex import Client
+from specs.locks.abstract_lease import AbstractLease, Client, Lease, Leases
 from specs.store.locks import LOCK, Reply, State, StoreLocks, Write
 from specs.store.world import Lock, Transacted, Word
 

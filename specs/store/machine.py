@@ -7,7 +7,7 @@ one leader's last request and the next leader's first does not count.
 
 A lease may therefore last longer than requested, but expires at the latest once a single leader has been in
 office that long. It is cut short only if a clock runs fast, which fencing tokens guard against
-(`specs.locks.pessimistic_lock`).
+(`specs.reference.pessimistic_lock`).
 
 A leased key is deleted just before the request that advances time past its expiry is executed. It thus
 disappears at the same log index for every reader (`specs.store.leases`).

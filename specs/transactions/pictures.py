@@ -149,24 +149,15 @@ CAPTIONS = {
     "site_forgets": "{n} deletes its record of the transaction",
     "site_gives_up_the_end": "{n} gives up on ending the transaction, and keeps its record",
     "site_presumes_abort": "{n} has forgotten the transaction, and answers a late inquiry with abort",
-    "site_chooses_to_abort": "{n} votes no and aborts",
-    "site_fails": "{n} fails",
-    "sites_elect": "The remaining sites elect {c} as coordinator, and it asks for their states",
-    "part_elects": "Some sites lose touch with the coordinator, and elect {c}",
-    "site_comes_back": "{n} recovers, and learns the decision from {other}",
 }
 """The caption of each action, with its arguments in braces."""
 
 
 def describe_step(model: Any, step: TraceStep) -> str | None:
     """Describe a step of any model that is not a cluster."""
-    arguments = step.arguments
-    if step.action == "site_hears":
-        n = arguments["n"]
-        return f"{n} hears “{step.before.told[n].value}” from its coordinator, and is {model.how_far(step.after, n)}"
-    if step.action == "coordinator_goes_on":
-        return f"Coordinator {arguments['c']} sends “{format_value(step.after.told[arguments['c']])}”"
-    return CAPTIONS.get(step.action, "").format(**{name: format_value(v) for name, v in arguments.items()})
+    return CAPTIONS.get(step.action, "").format(
+        **{name: format_value(v) for name, v in step.arguments.items()}
+    )
 
 
 def draw_two_phase_sites(model: Any, w: Any, trace: TracePrefix) -> Picture:
@@ -255,22 +246,6 @@ def draw_forgotten_outcomes(model: Any, s: Any) -> Picture:
 # -- three-phase commit and Paxos Commit ----------------------------------------------------------
 
 
-def draw_three_phase_commit(model: Any, s: Any, trace: TracePrefix) -> Picture:
-    """The latest coordinator, and its message to each site."""
-    elected = [step.arguments["c"] for step in trace.steps if step.action in {"sites_elect", "part_elects"}]
-    coordinator = [*trace.states[0].coordinator.values(), *elected][-1]
-    statuses = {site: model.how_far(s, site) for site in s.phase}
-    down = [site for site in s.phase if s.coordinator[site] is None]
-    links = {
-        site: f"follows {s.coordinator[site]}"
-        if s.coordinator[site] != coordinator
-        else s.told[site] or ("replied" if site in s.answered else None)
-        for site in s.phase
-        if site not in down
-    }
-    return draw_sites(statuses, coordinator, down, links)
-
-
 def draw_three_phase_sites(model: Any, w: Any, trace: TracePrefix) -> Picture:
     """The latest coordinator, and the state of each site."""
     coordinators = [n for s in trace.states for n, local in s.nodes.items() if model.coordinates(n, local)]
@@ -309,7 +284,6 @@ def draw_paxos_commit(model: Any, s: Any) -> Picture:
 HOOKS = {
     "ForgottenOutcomes": {"picture": draw_forgotten_outcomes, "caption": describe_step},
     "PaxosCommit": {"picture": draw_paxos_commit, "caption": describe_step},
-    "ThreePhaseCommit": {"picture": draw_three_phase_commit, "caption": describe_step},
     "ThreePhaseCommitSites": {
         "picture": draw_three_phase_sites,
         "caption": describe_site_step,

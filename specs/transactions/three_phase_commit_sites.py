@@ -2,7 +2,7 @@
 
 Sources: Dale Skeen, "Nonblocking Commit Protocols", SIGMOD 1981; Philip Bernstein, Vassos Hadzilacos and
 Nathan Goodman, "Concurrency Control and Recovery in Database Systems", 1987, section 7.5. The purpose of the
-third phase is explained in `specs.transactions.three_phase_commit`, where a step looks at all sites at once.
+third phase is explained in `specs.reference.three_phase_commit`, which decides by quorums.
 
 A client asks one site to commit, and gives the order in which the others take over. That site coordinates: it
 requests votes, then sends PRE-COMMIT, then commits, each time waiting for the live sites to reply. A site

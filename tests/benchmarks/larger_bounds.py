@@ -34,7 +34,6 @@ class Case:
 
 
 CASES = [
-    Case("quorum-register-overwrites", {"max_writes": 1}),
     Case("paxos-any-report", {"max_ballot": 1}),
     Case("paxos-nodes-reuse-ballot", {}, ["agreement"]),
     Case("raft-commits-earlier-terms", {"max_term": 2, "max_in_flight": 1}),

@@ -6,14 +6,10 @@ from tests.benchmarks.commands import Command
 from tests.benchmarks.table import head, row
 
 SPECS = (
-    "cas-counter",
+    "tagged-counter",
     "paxos",
     "voting",
-    "versioned-counter",
     "grow-only-counter",
-    "quorum-register",
-    "pessimistic-lock",
-    "retry",
     "cache-aside",
     "two-phase-commit-sites",
 )

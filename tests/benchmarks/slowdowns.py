@@ -24,7 +24,7 @@ COMMANDS = [
     Command("check two-phase-commit", 0),
     Command("list", 0),
     Command("check paxos", 0),
-    Command("check versioned-counter", 0),
+    Command("check grow-only-counter", 0),
     Command("check cache-aside", 0),
     Command("check two-phase-commit -c rms=7 --no-symmetry", 0),
     Command("check raft --no-larger-bounds", 0),
@@ -34,7 +34,7 @@ COMMANDS = [
     Command("diff two-phase-commit two-phase-commit-decides-early", 1),
     Command("diff raft raft-keeps-conflicts", 1),
     Command("mutate two-phase-commit", 0),
-    Command("check simple-raft", 0),
+    Command("check simple-paxos", 0),
 ]
 
 SEARCH = "--workers 2 --no-symmetry --no-larger-bounds"

@@ -22,7 +22,7 @@ def test_every_spec_of_the_library_is_listed(quorate: Any) -> None:
     text = words(everything)
     missing = [entry.id for entry in library()[0] if entry.variant_of and f" {entry.id}: " not in text]
     assert missing == []
-    assert " paxos-sketch-picks-again: Broken: " in text
+    assert " perfect-failure-detector-hurries: Broken: " in text
     family = locks[locks.index("family locks\n") :].split("\nfamily ")[0]  # the word matches others too
     assert family in everything
     assert "family transactions" not in locks
@@ -73,7 +73,7 @@ def test_a_family_may_be_written_in_several_ways(quorate: Any, arguments: tuple[
 def test_several_words_narrow_the_list(quorate: Any) -> None:
     """Their order does not matter, and a plural matches the singular."""
     text = words(quorate("list", "sketches", "locks").stdout)
-    assert " optimistic-lock-sketch: " in text
+    assert " reference-optimistic-lock-sketch: " in text
     assert " two-phase-locking-sketch: " in text
     assert "raft-sketch" not in text
     assert text == words(quorate("list", "locks", "sketch").stdout)

@@ -155,7 +155,9 @@ def test_the_book_is_read_and_searched_without_a_network(text_only, tmp_path, ch
     build = run_python("-m", *command, tmp_path)
     assert (build.returncode, build.stderr) == (0, "")
     if text_only:
-        write_site_of_one_spec(tmp_path / "explorer", "pessimistic-lock-without-fencing", monkeypatch)
+        write_site_of_one_spec(
+            tmp_path / "explorer", "reference-pessimistic-lock-without-fencing", monkeypatch
+        )
     check_reading(tmp_path, chromium)
     with open_offline(chromium) as page:
         page.goto((tmp_path / "docs/course/locks.html").as_uri())

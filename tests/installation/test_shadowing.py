@@ -90,7 +90,7 @@ def test_the_command_and_its_worker_processes_run(project: Path, entry: str) -> 
 
 def test_dash_m_checker_prefers_installed_modules(tmp_path: Path) -> None:
     plant(tmp_path, ("click.py", "attrs.py", "secrets.py"))
-    command = [sys.executable, "-m", "checker", "show", "mutex"]
+    command = [sys.executable, "-m", "checker", "show", "consensus"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
     assert (result.returncode, result.stderr) == (0, "")
 

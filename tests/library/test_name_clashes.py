@@ -87,10 +87,10 @@ def test_edited_copy_is_checked_in_spite_of_the_cache(spec: str, monkeypatch: py
 def test_cache_notices_a_new_module_that_a_property_imports(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("QUORATE_CACHE", str(Path("cache").absolute()))
     monkeypatch.delenv("QUORATE_NO_CACHE", raising=False)
-    inner = "from specs.locks import mutex; LIMIT = 1 if mutex.__doc__ else 0"
+    inner = "from specs.locks import serialisation; LIMIT = 1 if serialisation.__doc__ else 0"
     write({"model.py": COUNTER.format(top="", inner=inner)})
     quorate("check", "model.py", *SMALL)
-    write({"specs/locks/mutex.py": ""})
+    write({"specs/locks/serialisation.py": ""})
     assert "FAIL" in quorate("check", "model.py", *SMALL, code=1)
 
 

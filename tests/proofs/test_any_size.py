@@ -18,6 +18,7 @@ from checker.proofs.first_order.logic import TRUE
 from checker.proofs.first_order.transition_formulas import HANDLERS
 from checker.proofs.first_order.uniformity import require_uniform
 from checker.report.text import render
+from tests.proofs.broken_locks import MutexOneTooMany
 from tests.proofs.first_order.size_dependent_models import BoundaryRaises, Node
 from tests.proofs.first_order.test_axiom_soundness import Adding, Vote
 from tests.proofs.first_order.test_soundness import Party
@@ -37,7 +38,7 @@ def test_a_property_that_holds_only_for_small_sizes_is_violated() -> None:
 
 
 def test_a_counterexample_comes_from_the_size_that_shows_it() -> None:
-    result = prove(find("mutex-one-too-many")(), any_size=True)
+    result = prove(MutexOneTooMany(), any_size=True)
     assert result.exit_code == 1
     assert result["mutual_exclusion"].trace is not None
 

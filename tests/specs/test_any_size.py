@@ -125,13 +125,8 @@ CONSTANTS = {
     "paxos": 9,  # a vote, and a report with two ballots that leaves it out
     "transaction-commit": 3,  # the node that takes the step, and two that disagree
     "two-phase-commit": 3,
-    "three-phase-commit": 4,  # the site that recovers, the one that it asks, and two witnesses
     "paxos-commit": 8,  # a vote, and two majorities in their ballots
     "majority-vote": 3,
-    "quorum-register": 3,
-    "mutex": 3,
-    "optimistic-lock": 5,  # a reader and its item, and two transactions that an item orders
-    "pessimistic-lock": 3,
     "abstract-zab": 13,
     "abstract-register": 11,
     "abstract-causal-store": 11,

@@ -6,32 +6,16 @@ from typing import Any
 
 import pytest
 
-from checker.lang import Map, Model, frozen
+from checker.lang import Model, frozen
 from checker.result.result import Evidence
 from checker.tools.assumptions.audit import audit
-from specs.counters.cas_counter import CasCounter
 from specs.counters.grow_only_counter import GrowOnlyCounter
 from specs.counters.linearizable import Client, Linearizable
 from specs.counters.plus_minus_counter import PlusMinusCounter, PlusMinusCounterOneVector
 from specs.counters.state_based import Replica
 from specs.counters.tagged_counter import TaggedCounter
-from specs.counters.versioned_counter import Versioned, VersionedCounter
 
-X, Y, Z = Replica(1), Replica(2), Replica(3)
-
-
-def test_a_newer_version_wins_and_the_next_increment_merges_a_conflict() -> None:
-    """Figure 3 of the Dynamo paper: x writes twice, y and z write concurrently, and x writes again."""
-    model = VersionedCounter(replicas=3)
-
-    def written(before: frozenset[Versioned], by: Replica) -> frozenset[Versioned]:
-        return frozenset({Versioned(model.value(before) + 1, model.raised(model.version(before), by))})
-
-    d2 = written(written(model.zero(), X), X)
-    d3, d4 = written(d2, Y), written(d2, Z)
-    assert model.merged(d2, d3) == model.merged(d3, d2) == d3
-    assert model.merged(d3, d4) == d3 | d4
-    assert written(d3 | d4, X) == frozenset({Versioned(5, Map({X: 3, Y: 1, Z: 1}))})
+X = Replica(1)
 
 
 def test_a_decrement_survives_a_merge_with_an_older_state() -> None:
@@ -45,7 +29,6 @@ def test_a_decrement_survives_a_merge_with_an_older_state() -> None:
 @pytest.mark.parametrize(
     ("model", "rests_on"),
     [
-        (CasCounter(), {"somebody_never_stops": {"lock_freedom"}}),
         (
             TaggedCounter(rounds=2),
             {"tags": {"no_increment_is_lost"}, "fair_clients": {"all_increments_complete"}},
@@ -58,7 +41,7 @@ def test_a_decrement_survives_a_merge_with_an_older_state() -> None:
             },
         ),
     ],
-    ids=["cas", "tagged", "grow-only"],
+    ids=["tagged", "grow-only"],
 )
 def test_each_property_depends_on_the_expected_assumptions(
     model: Model[Any], rests_on: dict[str, set[str]]

@@ -7,12 +7,10 @@ import pytest
 from click.testing import CliRunner
 
 from checker.api import check_model as check
-from checker.api import prove_model as prove
 from checker.cli.show import command as show_command
 from checker.engine.declare import declare
 from checker.frontend.methods import find_method
 from checker.lang import frozen
-from checker.lang.errors import SpecError
 from checker.lang.node_handlers import is_generated_cluster, parts_of
 from checker.lang.source import is_generated
 from checker.library.discovery import find
@@ -118,14 +116,6 @@ def test_a_one_page_spec_has_a_proof_for_any_size_or_an_obstacle():
 
 
 @pytest.mark.parametrize(
-    "entry", [obstacle for obstacle in OBSTACLES if "refused" in obstacle], ids=lambda entry: entry["spec"]
-)
-def test_the_prover_refuses_a_spec_for_the_stated_reason(entry):
-    with pytest.raises(SpecError, match=entry["refused"]):
-        prove(find(entry["spec"])(), any_size=True)
-
-
-@pytest.mark.parametrize(
     ("spec", "label", "text"),
     [
         ("two-phase-commit", "checked", "rms=10"),
@@ -133,12 +123,12 @@ def test_the_prover_refuses_a_spec_for_the_stated_reason(entry):
         ("raft", "safety checked", "any number of messages and crashes; max_term=3"),
         ("raft-deployed", "safety checked", "; except "),
         ("raft", "proved, any size", "in raft-any-size"),
-        ("quorum-register", "proved, any size", "read_quorum + write_quorum > replicas"),
-        ("optimistic-lock", "proved, any size", "within bounds; except serializability"),
+        ("abstract-register", "proved, any size", "read_quorum + write_quorum > replicas"),
+        ("paxos-commit", "proved, any size", "; except as_transaction_commit.fairness"),
         ("failover-servers", "proved, this size", "within bounds"),
         ("reference-quorum-register", "not proved", "linearizable"),
         ("zab", "refinement", "checked in zab-refinement; the mistake of zab-broadcasts-early"),
-        ("simple-raft", "no proof for any size", "The nearest proof is that of raft-any-size."),
+        ("simple-paxos", "no proof for any size", "The nearest proof is that of paxos."),
     ],
 )
 def test_evidence_of_a_spec_states_its_limits(spec, label, text):

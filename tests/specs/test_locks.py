@@ -1,10 +1,7 @@
-"""Textbook histories of transactions, and the assumptions that the locks depend on."""
+"""Textbook histories of transactions."""
 
 import pytest
 
-from checker.result.result import Evidence
-from checker.tools.assumptions.audit import Limits, audit
-from specs.locks.pessimistic_lock import PessimisticLock
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
 T1, T2 = Transaction(1), Transaction(2)
@@ -45,19 +42,3 @@ def test_an_aborted_transaction_leaves_no_trace() -> None:
         T2, Operation(X, Use.READ)
     )
     assert history("r1x r2x w1x").without(T1) == history("r2x")
-
-
-def test_fencing_tokens_protect_a_resource_despite_clock_drift() -> None:
-    """Mutual exclusion depends on clocks, but rejecting stale writes needs no assumption."""
-    table = audit(
-        PessimisticLock(max_leases=2, crashes=0),
-        properties=["stale_writes_are_fenced", "at_most_one_valid_lease"],
-        limits=Limits(engine="native"),
-    )
-    broken_by = {
-        cell.property: row.name
-        for row in table.rows
-        for cell in row.cells
-        if cell.verdict.evidence is Evidence.VIOLATED
-    }
-    assert broken_by == {"at_most_one_valid_lease": "drift"}

@@ -21,7 +21,6 @@ MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
 
 ASYMMETRIC = {
-    "cas-counter": "lock_freedom",
     "causal-replicas": "eventual_delivery",
     "causal-snapshots": "eventual_delivery",
     "heartbeat-nodes": "false_suspicions_are_retracted",
@@ -32,7 +31,7 @@ ASYMMETRIC = {
 something is asked of every single member of their only sort that has more than one."""
 
 # with the default constants, no sort has two members that could be exchanged
-ALONE = {"retry", "outbox", "saga"}
+ALONE = {"outbox", "saga"}
 # no sorts, with any constants
 WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-log", "store-sessions"}
 

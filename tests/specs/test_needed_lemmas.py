@@ -20,7 +20,7 @@ from checker.proofs.theory import Theory
 from checker.result.proof import WELL_DEFINED
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
-ELSEWHERE = {"raft", "perfect-failure-detector", "cas-counter", "tagged-counter"} | {
+ELSEWHERE = {"raft", "perfect-failure-detector", "tagged-counter"} | {
     entry["spec"] for entry in MANIFEST["any_size"]
 }
 """Specs whose lemmas another test drops."""
@@ -30,8 +30,6 @@ FIRST = {
     if entry["lemmas"] and entry["spec"] not in ELSEWHERE
 }
 """The first instance of each spec."""
-FOR_REFINEMENTS = {"versioned-counter": ["siblings_are_concurrent"]}
-"""Lemmas that only the proof of a refinement needs."""
 MINUTES = {"failover-servers", "grow-only-counter"}
 """Left out: the solver needs minutes to find their counterexamples."""
 QUERY_S = 3000
@@ -76,4 +74,4 @@ def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
             if lemma in premises and name != lemma
         )
     ]
-    assert superfluous == FOR_REFINEMENTS.get(entry["spec"], [])
+    assert superfluous == []

@@ -14,7 +14,6 @@ from specs.consensus.paxos_nodes import (
     PaxosNodesReliable,
     State,
 )
-from specs.consensus.paxos_sketch import PaxosSketch, PaxosSketchPicksAgain
 
 MODEL = PaxosNodes()
 ONE, TWO, THREE = Acceptor(1), Acceptor(2), Acceptor(3)
@@ -55,13 +54,6 @@ def test_without_fair_delivery_no_value_need_be_chosen() -> None:
     assert violated.trace is not None
     assert violated.trace.stops
     assert violated.trace.steps[-1].state.in_flight.total() > 0
-
-
-def test_the_sketch_that_votes_once_never_chooses_two_values() -> None:
-    """That sketch is safe but can get stuck. The one that picks again makes progress but is unsafe."""
-    assert not check(PaxosSketch(), engine="python", properties=["agreement"]).violated
-    again = check(PaxosSketchPicksAgain(), engine="python", properties=["a_value_is_eventually_chosen"])
-    assert again.violated
 
 
 # -- a node, as plain functions -------------------------------------------------------------------

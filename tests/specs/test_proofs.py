@@ -24,7 +24,6 @@ from checker.result.result import Evidence
 from specs.availability.failure_detector import PerfectFailureDetector
 from specs.consensus.consensus import Consensus, ConsensusState, Voting, VotingState
 from specs.consensus.paxos import Paxos, PaxosState, TwoA
-from specs.counters.cas_counter import CasCounter
 from specs.counters.tagged_counter import TaggedCounter
 from specs.transactions.two_phase_commit import RM, Prepared, TwoPhaseCommit
 from specs.transactions.two_phase_commit import State as CommitState
@@ -33,17 +32,15 @@ MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "model
 PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
 SOLVED_TOO = {"raft-elections"}
 """Originals without a proof whose formulas are small all the same."""
-NOT_SOLVED = {"abstract-raft", "acked-counter-replicas", "counter-replicas", "versioned-counter"}
+NOT_SOLVED = {"abstract-raft", "acked-counter-replicas", "counter-replicas"}
 """Originals with a proof whose broken variants are only searched, because their formulas are large."""
 NOT_UNROLLED = NOT_SOLVED | {
-    "failover",
     "failover-servers",
     "failure-detector",
     "forgotten-outcomes",
     "grow-only-counter",
     "heartbeat-nodes",
     "replicated-cas-counter",
-    "retry",
     "timestamp-ordering",
     "two-phase-commit-sites",
     "two-phase-locking",
@@ -158,7 +155,6 @@ PROVED_MODELS: list[Model[Any]] = [
     Voting(),
     Paxos(),
     PerfectFailureDetector(),
-    CasCounter(),
     TaggedCounter(),
 ]
 
@@ -167,7 +163,6 @@ FOLLOWS = {
     "Voting": {"agreement", "no_vote_above_max_bal"},
     "Paxos": {"agreement"},
     "PerfectFailureDetector": {"strong_accuracy"},
-    "CasCounter": {"no_increment_is_lost", "is_linearizable"},
     "TaggedCounter": {"no_increment_is_lost", "current_cell_is_not_reused"},
 }
 """The properties that no other conjunct depends on. The rest exist in order to prove them."""

@@ -16,9 +16,6 @@ from checker.tools.budgeted import Limits
 from checker.tools.matrix import compare
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitDecidesEarly
 
-LADDER = ["causal", "timestamp_ordered", "sequential", "linearizable"]
-STORES = ["causal-store", "timestamp-store", "sequential-store", "linearizable-store"]
-
 
 def holds(comparison: Comparison, spec: str, name: str) -> bool:
     """True if a property holds in the given model."""
@@ -41,17 +38,6 @@ def test_each_cell_agrees_with_a_check() -> None:
             assert cell.verdict == result[cell.property].verdict
             assert cell.steps == (None if trace is None else len(trace.steps) - 1)
     assert outcome.exit_code == 1
-
-
-def test_each_store_provides_its_model_and_fails_the_next_stronger_one() -> None:
-    """The two strongest stores are also unavailable under a partition."""
-    result = compare(
-        [(store, find(f"{store}-against-all")()) for store in STORES],
-        properties=[*LADDER, "every_operation_completes"],
-    )
-    for index, store in enumerate(STORES):
-        assert [holds(result, store, name) for name in LADDER] == [n <= index for n in range(4)]
-        assert holds(result, store, "every_operation_completes") == (index < 2)
 
 
 def test_a_model_without_a_property_has_no_cell() -> None:

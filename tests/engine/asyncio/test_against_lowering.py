@@ -12,7 +12,6 @@ from tests.frontend.processes.comparisons import load
 from tests.frontend.processes.programs import generate
 
 FAMILIES = ("outbox", "cache-aside", "saga", "write-ahead-log")
-FAMILIES += ("simple-cas-counter", "simple-retry", "simple-lease-lock")
 FAMILIES += tuple(f"{name}-client" for name in ("optimistic", "cas", "retry", "vector", "lease", "vote"))
 SPECS = [*dict.fromkeys(entry.spec for entry in instances() if not entry.constants)]
 LIBRARY = [spec for spec in SPECS if spec.startswith(FAMILIES)]

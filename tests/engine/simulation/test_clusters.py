@@ -28,7 +28,7 @@ from checker.tools.mutate.mutation_run import MutationRequest, mutate
 from specs.consensus.paxos_register import PaxosRegister
 from specs.consensus.raft import Raft
 from specs.consensus.zab_refinements import SequentialSnapshotsRefinement
-from specs.counters.cas_counter import CasCounter
+from specs.counters.tagged_counter import TaggedCounter
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
 from specs.reference.timestamp_store import ReferenceTimestampStore
 from tests.checking.small_budgets import lower_budgets, skip_larger_searches
@@ -293,7 +293,7 @@ def test_mutate_kills_what_only_the_simulator_finds(monkeypatch):
         lambda: start(
             frozen(type("Lazy", (epochs.Epochs,), {"serves": Goal.reaches(lambda w, up: iter(up))}))()
         ).run(),
-        lambda: check(frozen(type("Stray", (CasCounter,), {"serves": Goal.answers()}))()),
+        lambda: check(frozen(type("Stray", (TaggedCounter,), {"serves": Goal.answers()}))()),
         lambda: start(
             frozen(type("Raises", (epochs.Epochs,), {"serves": Goal.grows(lambda w: w.size)}))()
         ).run(),

@@ -80,3 +80,16 @@ def test_independent_iterations_are_encoded_exactly(body: str, tmp_path: Path) -
 def test_conflicting_iterations_are_refused_or_stuck(body: str, tmp_path: Path) -> None:
     with suppress(Unsupported):
         is_exact(body, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("body", "reason"),
+    [
+        ("for x in s.a:\n s.n = min(3, 2 * s.n + s.e[x])", "iterations depend on each other"),
+        ("s.log = [v for v in s.log if v != s.n][: s.n]", "the order of a sequence"),
+    ],
+    ids=["loop", "sequence"],
+)
+def test_code_without_an_encoding_is_refused_with_the_reason(body: str, reason: str, tmp_path: Path) -> None:
+    with pytest.raises(Unsupported, match=reason):
+        is_exact(body, tmp_path)

@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 
 from checker.library.discovery import find
+from tests.proofs.broken_locks import Mutex
 from tests.proofs.first_order.two_encodings import TwoEncodings
 
 CASES: list[tuple[str, dict[str, Any]]] = [
     *(("two-phase-commit", {"rms": size}) for size in (1, 2, 3, 4)),
     *(("transaction-commit", {"rms": size}) for size in (1, 2, 3, 4)),
     *(("consensus", {"values": size}) for size in (1, 2, 3, 4)),
-    *(("mutex", {"clients": size}) for size in (1, 2, 3, 4)),
     ("voting", {"acceptors": 2, "values": 2}),
     ("voting-without-safety", {"acceptors": 3, "values": 2}),
     ("paxos", {"acceptors": 2, "values": 1}),
@@ -35,3 +35,8 @@ def agree(model: Any, drop: frozenset[str] = frozenset()) -> None:
 )
 def test_a_claim_has_the_same_answer_at_a_known_size(spec: str, constants: dict[str, Any]) -> None:
     agree(find(spec)(**constants))
+
+
+@pytest.mark.parametrize("clients", [1, 2, 3, 4])
+def test_the_size_of_a_set_has_the_same_answer_at_a_known_size(clients: int) -> None:
+    agree(Mutex(clients=clients))

@@ -15,6 +15,7 @@ from checker.proofs.first_order.efforts import QUICK
 from checker.proofs.first_order.induction import InductionProver, InductionResult
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
+from tests.proofs import broken_locks as locks
 from tests.proofs.first_order.two_encodings import TwoEncodings
 
 FALSE = {
@@ -22,18 +23,12 @@ FALSE = {
     "two-phase-commit-unilateral-abort": "consistency",
     "transaction-commit-without-looking": "consistency",
     "transaction-commit-aborts-late": "consistency",
-    "mutex-without-looking": "mutual_exclusion",
-    "mutex-one-too-many": "mutual_exclusion",
     "voting-without-safety": "agreement",
     "voting-two-values-per-ballot": "agreement",
     "paxos-ignores-promise": "agreement",
     "paxos-ignores-reports": "agreement",
     "paxos-any-report": "agreement",
     "paxos-half-is-enough": "agreement",
-    "three-phase-commit-partitioned": "ac1_one_decision",
-    "three-phase-commit-each-for-itself": "ac1_one_decision",
-    "three-phase-commit-without-acks": "ac1_one_decision",
-    "three-phase-commit-commits-at-once": "ac1_one_decision",
     "paxos-commit-half-is-enough": "one_value_is_chosen",
     "paxos-commit-leader-aborts": "one_value_is_chosen",
     "paxos-commit-ignores-promise": "one_value_is_chosen",
@@ -41,28 +36,14 @@ FALSE = {
     "majority-vote-sketch": "accepted_result_is_correct",
     "majority-vote-of-those-so-far": "accepted_result_is_correct",
     "majority-vote-common-cause": "accepted_result_is_correct",
-    "quorum-register-sketch": "no_new_old_inversion",
-    "quorum-register-quorums-miss": "regularity",
-    "quorum-register-without-write-back": "no_new_old_inversion",
-    "quorum-register-overwrites": "regularity",
-    "optimistic-lock-sketch": "no_update_is_lost",
-    "optimistic-lock-checks-then-sets": "no_update_is_lost",
-    "optimistic-lock-ties": "no_update_is_lost",
-    "optimistic-lock-blind-writes": "no_update_is_lost",
-    "pessimistic-lock-drifts": "at_most_one_valid_lease",
-    "pessimistic-lock-counts-from-the-answer": "at_most_one_valid_lease",
-    "pessimistic-lock-releases-anybodys": "at_most_one_valid_lease",
-    "pessimistic-lock-grants-at-once": "at_most_one_valid_lease",
+    "abstract-register-reads-one": "timestamps_respect_real_time",
+    "abstract-register-no-write-back": "timestamps_respect_real_time",
+    "abstract-lease-ignores-tokens": "writes_are_fenced",
+    "abstract-lease-reuses-tokens": "writes_are_fenced",
+    "abstract-log-without-sync": "acknowledged_commands_survive",
+    "abstract-log-truncates-early": "acknowledged_commands_survive",
 }
 """For each broken variant, a property that some behaviour violates."""
-
-STEPS = {
-    "pessimistic-lock-without-fencing": "stale_writes_are_fenced",
-    "pessimistic-lock-resource-forgets": "stale_writes_are_fenced",
-    "pessimistic-lock-forgets-tokens": "stale_writes_are_fenced",
-    "pessimistic-lock-alone": "only_the_last_holder_writes",
-}
-"""The same for step properties."""
 
 
 def proved_claims(model: Any, without: frozenset[str] = frozenset()) -> list[str]:
@@ -81,9 +62,16 @@ def test_a_broken_variant_is_not_proved(variant: str) -> None:
     assert FALSE[variant] not in proved_claims(find(variant)())
 
 
-@pytest.mark.parametrize("variant", STEPS)
-def test_a_broken_step_is_not_proved(variant: str) -> None:
-    assert STEPS[variant] not in proved_claims(find(variant)())
+@pytest.mark.parametrize("variant", [locks.MutexWithoutLooking, locks.MutexOneTooMany])
+def test_a_broken_bound_on_a_set_is_not_proved(variant: type[locks.Mutex]) -> None:
+    assert "mutual_exclusion" in proved_claims(locks.Mutex())
+    assert "mutual_exclusion" not in proved_claims(variant())
+
+
+@pytest.mark.parametrize("variant", [locks.WithoutFencing, locks.ForgetsFence])
+def test_a_broken_step_is_not_proved(variant: type[locks.Fencing]) -> None:
+    assert "stale_writes_are_fenced" in proved_claims(locks.Fencing())
+    assert "stale_writes_are_fenced" not in proved_claims(variant())
 
 
 LEMMAS = [lemma.name for lemma in declare(find("two-phase-commit")()).lemmas]

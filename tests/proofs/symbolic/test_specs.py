@@ -48,7 +48,6 @@ LARGE = (
     "three-phase-commit-sites",
     "causal-replicas",
     "sequential-servers",
-    "linearizable-store",
 )
 """Specs of which formulas take long to make; those of Zab take minutes each, and are not made at all here."""
 

@@ -17,7 +17,7 @@ from checker.tools.mutate.mutant_schema import build_schema, select_joinable
 from checker.tools.mutate.mutants import mutants_of, mutated
 from specs.consensus.paxos_nodes import PaxosNodes
 from specs.counters.grow_only_counter import GrowOnlyCounter
-from specs.transactions.three_phase_commit import ThreePhaseCommit
+from specs.locks.timestamp_ordering import TimestampOrdering
 
 TURNS = load_file(Path(__file__).parent / "turns.py").CarefulTurns
 MUTANTS = dict(enumerate(mutants_of(TURNS), 1))
@@ -53,7 +53,7 @@ def test_all_mutants_share_one_library() -> None:
     assert len(libraries) == 1
 
 
-@pytest.mark.parametrize("cls", [GrowOnlyCounter, ThreePhaseCommit])
+@pytest.mark.parametrize("cls", [GrowOnlyCounter, TimestampOrdering])
 def test_methods_of_a_generic_base_can_be_joined(cls: type) -> None:
     """Type parameters in their bodies keep their meaning."""
     mutants = dict(enumerate(mutants_of(cls), 1))

@@ -15,24 +15,24 @@ from tests.manifest import AUXILIARY
 
 DONE = [
     "two-phase-commit", "paxos", "raft",
-    "consensus", "voting", "transaction-commit", "mutex",
-    "cas-counter", "tagged-counter", "grow-only-counter", "plus-minus-counter", "versioned-counter",
+    "consensus", "voting", "transaction-commit",
+    "tagged-counter", "grow-only-counter", "plus-minus-counter",
     "failure-detector", "heartbeat-nodes",
-    "check-and-recover", "majority-vote", "quorum-register", "retry",
-    "optimistic-lock", "pessimistic-lock", "timestamp-ordering", "two-phase-locking",
-    "three-phase-commit", "two-phase-commit-sites", "forgotten-outcomes", "linearizable-store", "raft-elections",
+    "majority-vote",
+    "timestamp-ordering", "two-phase-locking",
+    "two-phase-commit-sites", "forgotten-outcomes", "raft-elections",
     "zab-settled", "paxos-commit", "raft-reconnection",
-    "replicated-cas-counter", "raft-transfer", "raft-lost-disk", "failover", "three-phase-commit-sites",
+    "replicated-cas-counter", "raft-transfer", "raft-lost-disk", "three-phase-commit-sites",
     "raft-snapshots", "failover-servers", "raft-pre-vote", "raft-reads",
     "raft-membership", "raft-store", "paxos-nodes", "causal-replicas", "zab",
     "outbox", "cache-aside", "saga",
     "counter-replicas", "sequential-servers",
     "fifo-broadcast", "causal-broadcast", "total-order-broadcast",
     "timestamp-snapshots", "acked-counter-replicas",
-    "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry", "simple-causal-store",
-    "simple-failover", "simple-paxos", "cas-client", "optimistic-client", "vote-client", "retry-client",
+    "simple-two-phase-commit",
+    "simple-paxos", "cas-client", "optimistic-client", "vote-client", "retry-client",
     "abstract-lease", "abstract-log", "abstract-causal-store", "abstract-register", "store-transactions",
-    "simple-raft", "timestamp-replicas", "quorum-replicas", "store-locks", "store-sessions", "vector-client",
+    "timestamp-replicas", "quorum-replicas", "store-locks", "store-sessions", "vector-client",
     "paxos-register", "causal-snapshots", "abstract-raft", "abstract-zab", "raft-deployed", "zab-store",
     "zab-snapshots", "lease-client", "write-ahead-log",
     *(reference.spec for reference in list_references()),
@@ -47,10 +47,10 @@ ELSEWHERE = [
 """The specs whose steps are all judged in other specs."""
 
 SMALL = [
-    "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",
-    "grow-only-counter", "versioned-counter", "plus-minus-counter", "heartbeat-nodes", "failure-detector",
-    "majority-vote", "retry", "optimistic-lock", "forgotten-outcomes", "fifo-broadcast", "causal-broadcast",
-    "total-order-broadcast", "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry",
+    "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit",
+    "grow-only-counter", "plus-minus-counter", "heartbeat-nodes", "failure-detector",
+    "majority-vote", "forgotten-outcomes", "fifo-broadcast", "causal-broadcast",
+    "total-order-broadcast", "simple-two-phase-commit",
     "reference-failure-detector", "reference-versioned-counter", "reference-timestamp-store",
 ]  # fmt: skip
 """The specs whose mutants take seconds.  Others take up to 20 minutes each: run `quorate mutate ID` after changing one."""

@@ -11,7 +11,7 @@ from checker.tools.mutate.mutant_steps import SAME, describe_difference
 from checker.tools.mutate.mutants import mutants_of, mutated
 from specs.consensus.consensus import Consensus
 from specs.counters.grow_only_counter import GrowOnlyCounter
-from specs.fault_tolerance.retry import Retry
+from specs.fault_tolerance.majority_vote import MajorityVote
 
 TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
 
@@ -22,10 +22,10 @@ TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
         (Consensus, "s.chosen != frozenset()", "False", "only the mutant does this after 1 step: choose(v2)"),
         (TURNS.CarefulTurns, "len(room.inside) > 2", "False", SAME),
         (
-            Retry,
-            "s.crashes + 1",
-            "s.crashes",
-            "the mutant only removes steps; the first is after 1 step: server_crashes()",
+            MajorityVote,
+            "run not in s.wrong",
+            "True",
+            "the mutant only removes steps; the first is after 1 step: run_ends(run=r1, result=v2)",
         ),
         # A step that exceeds the bounds of a type is ignored, in both the original and the mutant.
         (GrowOnlyCounter, "not self.may_update(s, r)", "False", SAME),

@@ -18,7 +18,7 @@ from specs.consensus.raft import Node, Raft
 from specs.consistency.causal_snapshot_replica import Snapshot
 from specs.consistency.causal_snapshots import CausalSnapshots
 from specs.counters.grow_only_counter import GrowOnlyCounter
-from specs.transactions.three_phase_commit import ThreePhaseCommit
+from specs.transactions.paxos_commit import PaxosCommit
 
 TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
 
@@ -93,7 +93,7 @@ def test_a_field_that_is_not_persisted_is_lost_in_a_crash() -> None:
     assert (after.voted_for, after.current_term) == (None, 1)
 
 
-@pytest.mark.parametrize("cls", [GrowOnlyCounter, ThreePhaseCommit])
+@pytest.mark.parametrize("cls", [GrowOnlyCounter, PaxosCommit])
 def test_every_mutant_is_a_model(cls: type) -> None:
     """This includes methods of a generic base, and methods that provide the domain of a parameter."""
     for mutant in mutants_of(cls):

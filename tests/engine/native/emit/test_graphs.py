@@ -38,7 +38,6 @@ HOSTED = {
     "reference-zab-proof",
     "grow-only-counter-adds",  # double counting takes the counters beyond their bounds
     "grow-only-counter-one-entry",
-    "versioned-counter-sketch",
 }
 """Specs whose steps beyond a bound put what is out of bounds into a set: its bits have no place for it, so that
 CPython says which bound is exceeded."""

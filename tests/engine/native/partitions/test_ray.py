@@ -74,7 +74,7 @@ def test_two_workers_find_what_one_process_finds() -> None:
 
 def test_an_address_where_nothing_listens_is_refused_at_once() -> None:
     """Ray itself would retry for minutes."""
-    result = run("-m", "checker", "check", "mutex", "--ray", "127.0.0.1:9")
+    result = run("-m", "checker", "check", "consensus", "--ray", "127.0.0.1:9")
     assert (result.returncode, "no Ray cluster was found at 127.0.0.1:9" in result.stderr) == (2, True), (
         result.stderr
     )
@@ -82,7 +82,7 @@ def test_an_address_where_nothing_listens_is_refused_at_once() -> None:
 
 def test_mutants_are_distributed() -> None:
     """The results equal those of a local run."""
-    command = ("-m", "checker", "mutate", "mutex", "--format", "json")
+    command = ("-m", "checker", "mutate", "consensus", "--format", "json")
     on_ray, single = run(*command, "--ray", "local"), run(*command)
     assert on_ray.returncode == single.returncode, on_ray.stderr
     assert json.loads(on_ray.stdout)["mutants"] == json.loads(single.stdout)["mutants"]

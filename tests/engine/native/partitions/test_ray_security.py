@@ -65,7 +65,7 @@ run(ray, "get-auth-token", "--generate").check_returncode()
 head = [ray, "start", "--head", "--port", "6379", "--num-cpus", "1", "--include-dashboard", "false"]
 subprocess.run(head, stdout=sys.stderr, check=True)
 for variables in ({{"HOME": os.path.abspath("other")}}, {{"RAY_AUTH_TOKEN": "wrong"}}, {{}}):
-    result = run(quorate, "check", "mutex", "--no-temporal", "--ray", "{EXTERNAL_ADDRESS}:6379", **variables)
+    result = run(quorate, "check", "consensus", "--no-temporal", "--ray", "{EXTERNAL_ADDRESS}:6379", **variables)
     print(result.returncode, "error[ray/token]" in result.stderr)
     print(result.stderr, file=sys.stderr)
 """
