@@ -141,3 +141,13 @@ def test_front_pages_list_every_reference(request):
     require_current(ROOT / "README.md", format_subjects(), request)
     require_current(FOLDER / "README.md", format_overview("", "../../specs/"), request)
     require_current(ROOT / "specs" / "README.md", format_overview("../docs/protocols/", ""), request)
+
+
+def test_lock_checklist_has_a_question_for_each_variant():
+    checklist = (
+        (FOLDER / "pessimistic-lock.md").read_text(encoding="utf-8").partition("## Is my lock safe?")[2]
+    )
+    variants = {
+        entry.id for entry in ENTRIES if entry.broken and entry.id.startswith("reference-pessimistic-lock")
+    }
+    assert set(re.findall(r"`(reference-[\w-]+)` \|", checklist)) == variants

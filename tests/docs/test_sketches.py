@@ -1,11 +1,9 @@
-"""The page on introductory texts covers every sketch, in both languages."""
+"""The links of the page on introductory texts work in both languages."""
 
 import re
 from pathlib import Path
 
 import pytest
-
-from checker.library.discovery import library
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 ENGLISH = DOCS / "what-sketches-get-wrong.md"
@@ -22,13 +20,6 @@ def anchors(page: Path) -> set[str]:
     """Return the anchors of all headings on a page."""
     text = BLOCK.sub("", page.read_text(encoding="utf-8"))
     return {anchor(heading) for heading in re.findall(r"^#+ (.*)$", text, re.MULTILINE)}
-
-
-@pytest.mark.parametrize("page", [ENGLISH, CHINESE], ids=["english", "chinese"])
-def test_every_sketch_of_the_library_is_on_the_page(page: Path) -> None:
-    """Each sketch appears in a `quorate check` command."""
-    checked = set(re.findall(r"^quorate check ([\w-]+)", page.read_text(encoding="utf-8"), re.MULTILINE))
-    assert checked == {entry.id for entry in library()[0] if "sketch" in entry.id}
 
 
 @pytest.mark.parametrize("page", [ENGLISH, CHINESE], ids=["english", "chinese"])

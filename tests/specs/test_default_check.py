@@ -16,13 +16,10 @@ from tests.one_search import check
 
 MISTAKEN_CONSTANTS = {
     "majority-vote-sketch": {"runs"},
-    "quorum-register-sketch": {"read_quorum", "write_quorum"},
 }
 """The constants that are the mistake, and so keep their values. So do those of a variant that changes no method."""
 
 MISSED = {
-    "optimistic-lock-ties": "needs a third transaction, and the size of a sort is not a bound",
-    "paxos-sketch": "is another protocol, in which three acceptors need three values to split the vote",
     "saga-without-recovery": "needs a crash, and the saga has none by default",
 }
 """The variants that a default check does not catch, with the reasons."""
