@@ -48,7 +48,7 @@ REQUIRED_KEYS: Mapping[str, tuple[str, ...]] = {
 }
 """The additional keys that each type of exercise requires."""
 
-FIX_KEYS = ("sizes", "hidden_sizes", "sees", "properties", "bounds", "max_states")
+FIX_KEYS = ("role", "sizes", "hidden_sizes", "sees", "properties", "bounds", "max_states")
 """The keys that only "fix" exercises use. Ignoring one elsewhere would check less than its author expects."""
 
 LECTURE_TITLES: Mapping[str, str] = {
@@ -88,6 +88,7 @@ class Exercise:
     asks: str = ""
     goal: str = ""
     methods: tuple[str, ...] = ()
+    role: str = ""
     start: str = ""
     allows: tuple[str, ...] = ()
     hints: tuple[str, ...] = ()

@@ -19,7 +19,9 @@ from checker.engine.declare import declare
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
 from checker.explorer.simulator import Simulator
+from checker.frontend.declared import Declaration
 from checker.lang.errors import CallError, SpecError, counted
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model
 from checker.library.constants import instantiate
 from checker.library.discovery import file_and_name, find, is_path
@@ -107,7 +109,9 @@ def build_plan(exercise: Exercise) -> Plan:
         spec, sizes = find(exercise.spec), list_sizes(exercise)
         for size in sizes:
             try:
-                select(declare(instantiate(spec, size.assignments)), exercise.properties or None, True)
+                model = instantiate(spec, size.assignments)
+                declaration = declare_after(model, exercise.steps) if exercise.steps else declare(model)
+                select(declaration, exercise.properties or None, True)
             except CallError as error:
                 problem = error.problem
                 raise malformed_error(exercise.file, problem.what, problem.instead) from error
@@ -124,8 +128,10 @@ def _get_plan_slot(_key: object) -> list[Plan]:
 def grade_fix(exercise: Exercise, program: Program, limits: Limits, *, isolated: bool) -> Grade:
     """Grade a program. Raises CallError if it does not have the form of an answer."""
     plan = build_plan(exercise)
+    spec, owner = plan.interface.spec, plan.interface.owner
+    role = "" if owner is spec else owner.__name__
     connection = (
-        connect_to_child(exercise, limits) if isolated else connect_in_process(exercise, plan.interface.spec)
+        connect_to_child(exercise, limits, role) if isolated else connect_in_process(exercise, spec, role)
     )
     with connection as transport:
         submission = Submission(exercise, program, transport, limits)
@@ -182,13 +188,25 @@ def _take_required_steps(exercise: Exercise, plan: Plan, submission: Submission)
     if exercise.allows:
         cls = plan.interface.derive(submission, exercise.assignments)
         try:
-            parse_steps(Simulator(instantiate(cls, exercise.assignments)), exercise.allows)
+            declare_after(instantiate(cls, exercise.assignments), exercise.allows)
         except CallError as error:
-            text = f"safe, but makes no progress: in a trace that must stay possible, {error.problem.what}"
-            return SizeResult(Status.NO_PROGRESS, text, text)
+            return _describe_refusal(error)
         except SpecError as error:
             return _describe_spec_error(error)
     return SizeResult(Status.PASSED, "", "")
+
+
+@restart_if_outgrown
+def declare_after(model: Model[Any], steps: Sequence[str]) -> Declaration:
+    """Declare a model whose search begins after some steps; raise CallError for an impossible step."""
+    simulator = Simulator(model)
+    last = simulator.follow(parse_steps(simulator, steps, is_verified=True)).states[-1]
+    return evolve(simulator.system.declaration, first=last.state)
+
+
+def _describe_refusal(error: CallError) -> SizeResult:
+    text = f"safe, but makes no progress: in a trace that must stay possible, {error.problem.what}"
+    return SizeResult(Status.NO_PROGRESS, text, "safe, but makes no progress")
 
 
 def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) -> SizeResult:
@@ -206,10 +224,20 @@ def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) 
                     break
     except SpecError as error:
         return _describe_spec_error(error)
+    except CallError as error:
+        if error.problem.code not in ("exercise/no-step", "exercise/no-run"):
+            raise
+        return _describe_refusal(error)
     if violated:
         return _describe_violation(min(violated, key=_rank_violation))
+    undecided = [prop for prop in result.properties if not prop.holds]
+    is_unreached = result.stop_reason is None and {prop.kind for prop in undecided} == {"sometimes"}
+    if is_unreached and not _find_new_bound(
+        exercise, plan, size, result
+    ):  # a cluster always reaches some bound
+        return _describe_violation(undecided[0])
     if not result.has_passed or result.states is None:
-        open_names = ", ".join(f"`{prop.name}`" for prop in result.properties if not prop.holds)
+        open_names = ", ".join(f"`{prop.name}`" for prop in undecided)
         why = result.stopped or "the answer leaves the bounds of the model"
         return SizeResult(
             Status.ERROR, f"the search cannot decide {open_names}: {why}", "the search does not finish"
@@ -248,7 +276,7 @@ def _check(
     options = CheckOptions(
         properties=properties, budget=budget, engine="python", symmetry=False, keep_going=keep_going
     )
-    result = run_check(model, options)
+    result = run_check(declare_after(model, exercise.steps) if exercise.steps else model, options)
     if result.stop_reason not in (None, StopReason.STATE_LIMIT) and not result.violated:
         raise environment_error(f"the grader's search has stopped: {result.stopped}")
     return result

@@ -16,10 +16,12 @@ from checker.lang.extensions import method_hints
 from checker.lang.hints import type_arguments
 from checker.lang.introspection import is_plain_class, signature
 from checker.lang.model import Model
+from checker.lang.node_class import BaseNode
 from checker.lang.plain import field_names
 from checker.lang.records import frozen
 from checker.teaching.exercise import Exercise, malformed_error
 from checker.teaching.guard import Forbidden
+from checker.teaching.node_methods import export_node, find_owner, replace_methods, update_node
 from checker.teaching.submission import Submission, SubmissionFailure
 from checker.teaching.visibility import PATH, build_view, parse_path
 from checker.teaching.wire import Wire, WireError, restore_hidden
@@ -42,10 +44,13 @@ class Interface:
             raise malformed_error(
                 exercise.file, "`methods` is empty", "Name the methods that students write."
             )
+        self.owner = owner = find_owner(exercise, spec)
         for name in exercise.methods:
-            method = inspect.getattr_static(spec, name, None)
+            method = inspect.getattr_static(owner, name, None)
             if method is None:
-                raise malformed_error(exercise.file, f"the spec has no `{name}`", suggestion(name, dir(spec)))
+                raise malformed_error(
+                    exercise.file, f"the spec has no `{name}`", suggestion(name, dir(owner))
+                )
             role = role_of(method)
             is_plain = isinstance(method, FunctionType) and not inspect.iscoroutinefunction(method)
             if not is_plain or (role is not None and role.kind != "action"):
@@ -55,7 +60,7 @@ class Interface:
                 )
             self.methods[name] = method
         self.signatures = {name: signature(method) for name, method in self.methods.items()}
-        self.results = {name: method_hints(spec, f).get("return", Any) for name, f in self.methods.items()}
+        self.results = {name: method_hints(owner, f).get("return", Any) for name, f in self.methods.items()}
         for path in exercise.sees or ():
             self._validate_path(exercise, path)
 
@@ -72,6 +77,8 @@ class Interface:
         """Return a subclass of the spec whose methods query the submission at these constants."""
         caller = _Caller(self, submission, constants)
         members = {name: _forward(caller, name, method) for name, method in self.methods.items()}
+        if issubclass(self.owner, BaseNode):
+            return replace_methods(self.spec, self.owner, members)
         members |= {"__module__": self.spec.__module__, "__doc__": "The spec, with a student's methods."}
         derived: type[Model[Any]] = frozen(type(self.spec.__name__, (self.spec,), members))
         return derived
@@ -93,7 +100,9 @@ class _Caller:
         interface, wire = self._interface, self._interface.wire
         bound = interface.signatures[name].bind(*positional, **keywords)
         bound.apply_defaults()
-        _, *values = bound.arguments.values()
+        receiver, *values = bound.arguments.values()
+        if is_node := isinstance(receiver, BaseNode):
+            values.insert(0, export_node(receiver, interface.owner))
         try:
             view = None if interface.paths is None else build_view(interface.paths, bound.arguments)
             views = [view if isinstance(value, interface.state) else None for value in values]
@@ -120,6 +129,8 @@ class _Caller:
             raise SubmissionFailure(f"`{name}` {error}", breach=True) from None
         except WireError as error:
             raise SubmissionFailure(f"`{name}` returns a wrong type: {error}") from None
+        if is_node:
+            update_node(receiver, interface.owner, values[0])
         if not _conforms(result, hint := interface.results[name]):
             expected = "True or False" if hint is bool else "a value of the type in its signature"
             raise SubmissionFailure(f"`{name}` returns {show(result)[:80]}, but must return {expected}")

@@ -89,7 +89,7 @@ def validate_exercise(exercise: Exercise) -> None:
     elif exercise.kind == "predict":
         _compute_actual(exercise)
     elif exercise.kind == "reach":
-        simulator = build_simulator(exercise)
+        simulator = _build_roomy_simulator(exercise)
         _is_goal_wanted(exercise, simulator)
         _count_known_steps(exercise, simulator)
     elif exercise.kind == "lab":
@@ -210,11 +210,10 @@ def _parse_brackets(text: str) -> list[list[str]]:
 
 def _grade_trace(exercise: Exercise, answer: str) -> Grade:
     """Check that the answer's trace violates the goal property, or reaches it if it is a `sometimes`."""
-    simulator = build_simulator(exercise)
-    roomy = Simulator(raise_capacity(simulator.model, exercise.constants))  # same capacity as in the explorer
+    simulator = _build_roomy_simulator(exercise)
     wanted = _is_goal_wanted(exercise, simulator)
-    states = parse_answer_trace(roomy, answer, lambda each: each.truth.get(exercise.goal) is wanted)
-    declaration = roomy.system.declaration
+    states = parse_answer_trace(simulator, answer, lambda each: each.truth.get(exercise.goal) is wanted)
+    declaration = simulator.system.declaration
     goal_step = next((n for n, each in enumerate(states) if each.truth.get(exercise.goal) is wanted), None)
     trace = trace_of(declaration, [each.move for each in states], "behaviour")
     if goal_step is None:
@@ -231,6 +230,11 @@ def _grade_trace(exercise: Exercise, answer: str) -> Grade:
             "; no trace is shorter" if goal_step <= shortest else f"; the shortest trace has {shortest}"
         )
     return Grade(True, feedback, trace)
+
+
+def _build_roomy_simulator(exercise: Exercise) -> Simulator:
+    """Return a simulator whose network has the same capacity as in the explorer."""
+    return Simulator(raise_capacity(build_simulator(exercise).model, exercise.constants))
 
 
 def _is_goal_wanted(exercise: Exercise, simulator: Simulator) -> bool:

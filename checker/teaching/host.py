@@ -22,12 +22,15 @@ from types import FrameType, ModuleType
 from typing import Any, BinaryIO, NoReturn
 
 from checker.lang.errors import SpecError
+from checker.lang.introspection import own_annotations
 from checker.lang.model import Model, constants_of
+from checker.lang.node_class import HANDLES, BaseNode
 from checker.lang.owners import Owner, owner_of, owner_of_module
 from checker.library.constants import instantiate
 from checker.library.discovery import find, load_file
 from checker.teaching.guard import Forbidden, install_guard
 from checker.teaching.loop_budget import COUNTER, EndlessLoop, compile_counted, count_iteration, refill
+from checker.teaching.node_methods import call_method, find_node_class
 from checker.teaching.wire import Wire, WireError, find_classes, find_modules
 
 MAX_MESSAGE = 300
@@ -100,10 +103,11 @@ def _describe_lab_error(error: BaseException) -> str:
 
 
 class Host:
-    """One submission to a fix."""
+    """One submission to a fix. It subclasses the spec, or the node class whose name is `role`."""
 
-    def __init__(self, spec: type[Model[Any]], methods: Sequence[str], start: str) -> None:
+    def __init__(self, spec: type[Model[Any]], methods: Sequence[str], start: str, role: str) -> None:
         self._spec, self._methods, self._wire = spec, methods, Wire(spec)
+        self._base: type[Any] = find_node_class(spec, role) if role else spec
         for name in re.findall(r"^(?:from|import) ((?:specs|quorate)\b[\w.]*)", start, re.MULTILINE):
             with suppress(ImportError):
                 import_module(name)
@@ -119,7 +123,7 @@ class Host:
             for name in methods
             if name in vars(cls)
         ]
-        self._cls = spec
+        self._cls = self._base
         self._models: dict[tuple[str, ...], Model[Any]] = {}
 
     def answer(self, request: Mapping[str, Any]) -> dict[str, Any]:
@@ -144,8 +148,8 @@ class Host:
     def _without_spec_methods(self) -> Iterator[None]:
         """Replace every spec's version of the methods, so that no alias, `getattr` or `super()` reaches one."""
         originals = [(cls, name, vars(cls)[name]) for cls, name in self._owners]
-        for cls, name, _ in originals:
-            setattr(cls, name, _refuse_call(name))
+        for cls, name, method in originals:
+            setattr(cls, name, _refuse_call(name, method))
         try:
             yield
         finally:
@@ -156,20 +160,26 @@ class Host:
         self._models = {}
         modules = _Modules(sources, self._spec_modules, ", which is not part of this exercise's spec")
         self._cls = self._select_class(modules.run(main), name)
-        own = [cls for cls in self._cls.__mro__ if cls not in self._spec.__mro__]
+        own = [cls for cls in self._cls.__mro__ if cls not in self._base.__mro__]
         defined = {member for cls in own for member in vars(cls) if not member.startswith("_")}
-        if extra := sorted(defined.intersection(dir(self._spec)).difference(self._methods)):
+        defined.intersection_update(dir(self._base))
+        if issubclass(self._base, BaseNode):  # the grader's nodes have no room for another field
+            defined.update(*map(own_annotations, own))
+            constants, inherited = self._cls.__quorate_constants__, self._base.__quorate_constants__
+            defined -= constants.keys()  # every subclass has these attributes
+            defined |= {name for name in constants if constants[name] != inherited.get(name)}
+        if extra := sorted(defined.difference(self._methods)):
             raise _FormError("other-method", f"`{self._cls.__name__}` also has `{extra[0]}`")
         for method in self._methods:
             if not any(method in vars(cls) for cls in own):
                 raise _FormError("no-method", f"`{self._cls.__name__}` does not define `{method}`")
         return {"value": None}
 
-    def _select_class(self, module: ModuleType, name: str) -> type[Model[Any]]:
+    def _select_class(self, module: ModuleType, name: str) -> type[Any]:
         classes = [cls for cls in find_classes(module, module) if name in ("", cls.__name__)]
-        derived = [cls for cls in classes if issubclass(cls, self._spec)]
+        derived = [cls for cls in classes if issubclass(cls, self._base)]
         leaves = [cls for cls in derived if not any(cls in other.__mro__[1:] for other in derived)]
-        base = self._spec.__name__
+        base = self._base.__name__
         if len(leaves) == 1:
             return leaves[0]
         if leaves:
@@ -181,19 +191,26 @@ class Host:
         )
 
     def _call(self, method: str, constants: Sequence[str], arguments: list[Any]) -> dict[str, Any]:
-        size = tuple(constants)
-        if size not in self._models:
-            self._models[size] = self._cls(**constants_of(instantiate(self._spec, constants)))
         values = [self._wire.decode(data, masked=True) for data in arguments]
-        reply = {"value": self._wire.encode(getattr(self._models[size], method)(*values))}
+        if issubclass(self._cls, BaseNode):
+            result = call_method(self._spec, self._base, self._cls, method, *values)
+        else:
+            size = tuple(constants)
+            if size not in self._models:
+                self._models[size] = self._cls(**constants_of(instantiate(self._spec, constants)))
+            result = getattr(self._models[size], method)(*values)
+        reply = {"value": self._wire.encode(result)}
         after = [self._wire.encode(value) for value in values]
         return reply if after == arguments else {**reply, "arguments": after}
 
 
-def _refuse_call(name: str) -> Callable[..., NoReturn]:
+def _refuse_call(name: str, method: object) -> Callable[..., NoReturn]:
     def refuse(*_: object, **__: object) -> NoReturn:
         raise Forbidden(f"calls the spec's own `{name}`, which is the method that you are to write")
 
+    # The submission's class inherits its handlers, and which event each takes.
+    if (events := getattr(method, HANDLES, None)) is not None:
+        vars(refuse)[HANDLES] = events
     return refuse
 
 
@@ -202,7 +219,7 @@ def _serve_fix(requests: BinaryIO, replies: BinaryIO) -> None:
     import resource  # not in the browser
 
     setup = json.loads(requests.readline())
-    host = Host(find(setup["spec"]), setup["methods"], setup["start"])
+    host = Host(find(setup["spec"]), setup["methods"], setup["start"], setup["role"])
     os.dup2(1, 2)  # only now, so that a spec that does not load is reported
     with suppress(ValueError, OSError):  # RLIMIT_DATA does not count shared mappings
         resource.setrlimit(resource.RLIMIT_AS, (2 * setup["memory_bytes"],) * 2)

@@ -43,7 +43,7 @@ from checker.teaching.exercise import COURSE, LECTURE_TITLES, Exercise, course, 
 from checker.teaching.grading import validate_exercise
 from checker.teaching.handout import build_handout, find_leaks, find_solution, write_files
 from checker.teaching.spec_files import find_imported_packages, read_spec_files
-from checker.teaching.traces import build_given_trace, build_simulator
+from checker.teaching.traces import build_given_trace, build_simulator, has_shown_trace
 
 
 def build_site(folder: Path, pyodide: Path | None = None, includes: Sequence[Path] = ()) -> list[str]:
@@ -184,7 +184,7 @@ def _record_exercise(exercise: Exercise) -> Recording:
     explorer = Explorer(exercise.spec, type(simulator.model))
     # A saved trace brings its own constants.
     constants = {**exercise.constants, **format_changed_constants(simulator.model, exercise.assignments)}
-    states = build_given_trace(exercise, simulator) if exercise.kind in ("predict", "too late") else ()
+    states = build_given_trace(exercise, simulator) if has_shown_trace(exercise) else ()
     trace = LinkedTrace(tuple(state.taken for state in states), constants)
     recording = record_trace(explorer, encode_link(trace), compare=False)
     common = recording["common"]

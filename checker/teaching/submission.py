@@ -128,9 +128,9 @@ def _parse_reply(text: str) -> dict[str, Any]:
 
 
 @contextmanager
-def connect_in_process(exercise: Exercise, spec: type[Model[Any]]) -> Iterator[Transport]:
+def connect_in_process(exercise: Exercise, spec: type[Model[Any]], role: str) -> Iterator[Transport]:
     """Run programs in this process, without limits. This is for self-study where there are no processes."""
-    host = Host(spec, exercise.methods, exercise.start)
+    host = Host(spec, exercise.methods, exercise.start, role)
 
     def send(request: str) -> str:
         with redirect_stdout(StringIO()):
@@ -140,7 +140,7 @@ def connect_in_process(exercise: Exercise, spec: type[Model[Any]]) -> Iterator[T
 
 
 @contextmanager
-def connect_to_child(exercise: Exercise, limits: Limits) -> Iterator[Transport]:
+def connect_to_child(exercise: Exercise, limits: Limits, role: str) -> Iterator[Transport]:
     """Run programs in a new process with limits. Once it has failed, every request fails for the same reason."""
     from checker.installation.processes import module_command
     from checker.tools.test.child_process import ChildFailure, Exited, Silent
@@ -170,6 +170,7 @@ def connect_to_child(exercise: Exercise, limits: Limits) -> Iterator[Transport]:
         "spec": str(Path(exercise.spec).absolute()) if is_path(exercise.spec) else exercise.spec,
         "methods": exercise.methods,
         "start": exercise.start,
+        "role": role,
         "call_cpu_s": limits.call_cpu_s,
         "memory_bytes": limits.memory_mib << 20,
     }

@@ -71,10 +71,15 @@ def build_given_trace(exercise: Exercise, simulator: Simulator) -> tuple[TraceSt
     return _follow(simulator, steps)
 
 
+def has_shown_trace(exercise: Exercise) -> bool:
+    """True if the question comes with a trace."""
+    return exercise.kind in ("predict", "too late") or (exercise.kind == "fix" and bool(exercise.steps))
+
+
 @restart_if_outgrown
 def build_shown_trace(exercise: Exercise) -> Trace | None:
     """Return the trace shown with the question, or None if the exercise has none or the trace is the answer."""
-    if exercise.kind in ("reach", "fix", "assumptions", "lab"):
+    if not has_shown_trace(exercise):
         return None
     simulator = build_simulator(exercise)
     states = build_given_trace(exercise, simulator)
@@ -82,18 +87,19 @@ def build_shown_trace(exercise: Exercise) -> Trace | None:
 
 
 def parse_steps(
-    simulator: Simulator, texts: Iterable[str], after: Sequence[TraceState] = ()
+    simulator: Simulator, texts: Iterable[str], after: Sequence[TraceState] = (), *, is_verified: bool = False
 ) -> tuple[NamedStep, ...]:
     """Parse and take typed steps, starting in the first initial state; raise CallError for an impossible step.
 
-    With `after`, the steps continue that trace, and the result starts with its steps.
+    With `after`, the steps continue that trace, and the result starts with its steps. If the spelling of the steps
+    `is_verified`, one that matches nothing is impossible, and never unreadable.
     """
     states = list(after or simulator.follow(()).states)
     for number, text in enumerate(texts, start=1):
         enabled = _label_steps(simulator, states[-1].state)
         matches = _match_steps(text, enabled, _normalise) or _match_steps(text, enabled, _normalise_loosely)
         if not matches:
-            is_step = _is_known_step(simulator, text, states)
+            is_step = is_verified or _is_known_step(simulator, text, states)
             spellings = [name.replace("`", "") for names, _ in enabled for name in names]
             listed = ", ".join(f"`{names[0]}`" for names, _ in enabled[:MAX_LISTED_STEPS])
             raise CallError(

@@ -14,14 +14,16 @@ from tempfile import TemporaryDirectory
 
 from attrs import evolve, frozen
 
-from checker.api import check_model
+from checker.checking.one_check import run_check
+from checker.engine.search.budget import Budget
+from checker.engine.search.options import CheckOptions
 from checker.lang.errors import SpecError
 from checker.library.constants import instantiate
 from checker.library.discovery import concrete_models, file_and_name, is_path, load_file
 from checker.result.result import Result
 from checker.teaching.answers import build_source, find_methods, find_starter_file, write_answer
 from checker.teaching.exercise import Exercise
-from checker.teaching.fixes import list_sizes
+from checker.teaching.fixes import declare_after, list_sizes
 from checker.teaching.grades import Grade
 from checker.teaching.grading import grade_source, validate_exercise
 from checker.teaching.limits import DEFAULT_LIMITS
@@ -186,11 +188,11 @@ def _check_plainly(
     finally:
         for entry in beside:
             sys.path.remove(entry)
-    model = instantiate(cls, assignments)
-    budget = exercise.max_states
-    return check_model(
-        model, properties=properties, keep_going=properties is None, engine="python", max_states=budget
+    model, budget = instantiate(cls, assignments), Budget(exercise.max_states)
+    options = CheckOptions(
+        properties=properties, keep_going=properties is None, engine="python", budget=budget
     )
+    return run_check(declare_after(model, exercise.steps) if exercise.steps else model, options)
 
 
 def generate_mutants(exercise: Exercise, source: str) -> Iterator[tuple[str, str]]:

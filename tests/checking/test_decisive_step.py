@@ -142,6 +142,16 @@ def test_a_trace_of_a_node_protocol_names_the_first_difference() -> None:
     )
 
 
+def test_a_variant_with_its_own_node_class_has_a_decisive_step() -> None:
+    from specs.reference.raft_variants import ReferenceRaftSketch
+
+    result = check(ReferenceRaftSketch(), properties=["election_safety"], engine="python")
+    trace = result["election_safety"].trace
+    assert trace is not None
+    assert trace.decisive is not None
+    assert (trace.decisive.step, trace.decisive.protocol) == (2, "reference-raft")
+
+
 class Tally(Service):
     total: Annotated[int, Between(0, 1)] = 0
 
