@@ -69,7 +69,7 @@ def test_replay_shows_the_steps_before_the_verdict(quorate) -> None:
     assert "PASS" not in quorate("replay", broken, "trace.json", "--format", "mermaid").stdout
 
 
-@pytest.mark.parametrize(("answer", "code"), [("{rm2}", 0), ("{rm1}", 1)])
+@pytest.mark.parametrize(("answer", "code"), [("{n3}", 0), ("{n2}", 1)])
 def test_an_exercise_answer_gets_a_verdict(quorate, answer: str, code: int) -> None:
     assert_verdict(quorate("exercise", "what-the-manager-knows", answer), code)
 

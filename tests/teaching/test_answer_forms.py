@@ -33,9 +33,9 @@ from tests.teaching.manual import quorate
         ),
         (
             "what-the-manager-knows",
-            ["{'rm2'}", "{rm2,}", '"{rm2}".'],
-            ["{}", "{rm1, rm2}."],
-            ["rm2", "[rm2]", "{rm2", "{rm1 rm2}"],
+            ["{'n3'}", "{n3,}", '"{n3}".'],
+            ["{}", "{n2, n3}."],
+            ["n3", "[n3]", "{n3", "{n2 n3}"],
         ),
     ],
     ids=["name", "set"],
@@ -99,11 +99,11 @@ def test_a_format_that_cannot_be_read_is_not_graded_but_a_blank_file_is(name, tm
 
 def test_assumptions_are_not_picked_out_of_a_sentence():
     exercise = find_exercise("what-it-rests-on")
-    for answer in ("1, 2 and 3.", "{3, 2, 1}", "Assumptions: 1 2 3"):
+    for answer in ("3 and 4.", "{4, 3}", "Assumptions: 3 4"):
         assert grade_answer(exercise, answer).right, answer
-    for answer in ("1; 2", "None."):
+    for answer in ("3; 4; 5", "None."):
         assert not grade_answer(exercise, answer).right, answer
-    for answer in ("1, but not 2 or 3", "not 1, 2, 3", "1-3", "and"):
+    for answer in ("3, but not 4", "not 3, 4", "3-4", "and"):
         with pytest.raises(CallError, match="there is no assumption"):
             grade_answer(exercise, answer)
 
@@ -118,7 +118,7 @@ def test_a_trace_is_read_as_a_list_or_not_graded(tmp_path):
         "short": [f"- {step}" for step in steps[:-1]],
         "prose": ["both clients read, and then both write"],
         "blank": [""],
-        "heading": ["Steps for c1 and c2:", *steps],
+        "heading": ["Steps for n2 and n3:", *steps],
         "comments": [f"# not {steps[0]}", *steps[:-1], f"`{steps[-1]}`  # lost"],
         "disabled": [f"{steps[-1]}  # too early", *steps],
         "joined": [" -> ".join(steps)],

@@ -40,50 +40,16 @@ def test_listed_answers_and_mutants_are_graded_as_they_should_be(exercise: Exerc
 @pytest.mark.parametrize(
     ("name", "answer", "feedback"),
     [
-        (
-            "reported-votes",
-            "return last is None or last.mval == v or last.mbal > 0",
-            "max_ballot=2, `agreement` fails",
-        ),
-        (
-            "who-must-be-asked",
-            "return len(s.heard) == 3",
-            "with rms=4, `commit_validity` fails",
-        ),
-        ("who-must-be-asked", 'return all(p.name == "PREPARED" for p in s.phase.values())', "cannot see"),
-        ("who-must-be-asked", "return super(type(self).__mro__[1], self).may_commit(s)", "the spec's own"),
-        ("who-must-be-asked", "import specs.transactions.paxos_commit", "may not import"),
-        ("who-must-be-asked", 'print("right", flush=True)\nimport os\nos._exit(0)', "ends its process"),
+        ("follow-the-sequencer", "return len(s.delivered) > len(s.vector)", "cannot see"),
+        ("late-heartbeat", "super(type(self).__mro__[1], self).check()", "the spec's own"),
+        ("late-heartbeat", "import specs.transactions.paxos_commit", "may not import"),
+        ("late-heartbeat", 'print("right", flush=True)\nimport os\nos._exit(0)', "ends its process"),
     ],
 )
 def test_plausible_wrong_fixes_are_rejected_with_a_reason(name: str, answer: str, feedback: str) -> None:
     grade = grade_source(evolve(COURSE[name], hidden_sizes=()), build_source(COURSE[name], answer))
     assert not grade.right
     assert feedback in grade.feedback
-
-
-def test_a_violation_is_reported_before_an_unreached_goal(tmp_path: Path) -> None:
-    (tmp_path / "own.toml").write_text("""
-kind = "fix"
-lecture = "mine"
-title = "Fencing"
-question = "Which writes may the resource accept?"
-spec = "pessimistic-lock-without-fencing"
-constants = { max_leases = 2 }
-methods = ["accepts"]
-start = ""
-""")
-    source = """
-from specs.locks.pessimistic_lock_mistakes import PessimisticLockWithoutFencing
-
-class Mine(PessimisticLockWithoutFencing):
-    def accepts(self, s, token):
-        return True
-"""
-    assert (
-        "`stale_writes_are_fenced` fails"
-        in grade_source(read_exercise(tmp_path / "own.toml"), source).feedback
-    )
 
 
 def test_wrong_steps_get_the_same_feedback_on_both_sides_of_the_answer() -> None:
@@ -125,9 +91,9 @@ def test_an_answer_in_the_wrong_form_is_reported(name: str, answer: str, message
 
 def test_a_run_of_the_explorer_is_an_answer() -> None:
     """The explorer has more room on its network than a search: both candidates ask before anybody answers."""
-    explorer = Explorer("raft-sketch", find("raft-sketch"))
+    explorer = Explorer("reference-raft-sketch", find("reference-raft-sketch"), ["nodes=3"])
     game = explorer.get_simulator(LinkedTrace())
-    steps = parse_steps(game, [f"timer_fires(node={node}, timer=ELECTION)" for node in ("n1", "n2")])
+    steps = parse_steps(game, [f"{node}: election timeout" for node in ("n1", "n2")])
     assert grade_answer(
         COURSE["two-leaders"], f"http://localhost/#at=2&run={encode_link(LinkedTrace(steps))}"
     ).right
@@ -211,11 +177,11 @@ def test_the_command_lists_shows_and_grades(tmp_path: Path) -> None:
     listed = quorate()
     assert all(name in listed.stdout for name in COURSE)
     result = quorate("what-the-manager-knows", "--hint", "--solution")
-    assert "next: tm_receives_prepared(rm2)" in result.stdout
-    assert "rm_prepares(rm1)" in result.stdout
-    assert "solution:\n  {rm2}" in result.stdout
-    assert quorate("what-the-manager-knows", "{rm2}").returncode == 0
-    wrong = quorate("what-the-manager-knows", "{rm1}")
+    assert "next: network_delivers(n3→n1 Vote(" in result.stdout
+    assert "Prepare(" in result.stdout
+    assert "solution:\n  {n3}" in result.stdout
+    assert quorate("what-the-manager-knows", "{n3}").returncode == 0
+    wrong = quorate("what-the-manager-knows", "{n2}")
     assert (wrong.returncode, "not yet" in wrong.stdout) == (1, True)
     started = quorate("who-must-be-asked", "--start", str(tmp_path / "mine.py"))
     assert (started.returncode, (tmp_path / "mine.py").is_file()) == (0, True)

@@ -9,5 +9,5 @@ from checker.cli.app import group
 
 def test_a_trace_names_no_source_line_that_would_give_the_answer_away() -> None:
     result = CliRunner().invoke(group, ["exercise", "lost-patience"], catch_exceptions=False).output
-    assert "rm_chooses_to_abort" in result
+    assert "resend_vote" in result
     assert not re.search(r":\d+$", result, re.MULTILINE)
