@@ -1,1 +1,1 @@
-"""Counters: in shared memory, replicated by consensus, and replicated without coordination."""
+"""Counters: in shared memory, and replicated without coordination."""

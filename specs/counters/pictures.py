@@ -44,7 +44,7 @@ def _draw_payloads(model: Any, payloads: dict[Any, Any], down: Any = ()) -> Pict
 def draw_state_based(model: Any, s: Any, trace: TracePrefix) -> Picture:
     """Each replica's entries and value, beside the true total."""
     updates = {update for r in s.copies for update in model.made_by(s, r)}
-    total = sum(-1 if type(update).__name__ == "Decrement" else 1 for update in updates)
+    total = len(updates)
     payloads = {r: copy.payload for r, copy in s.copies.items()}
     banner = Banner(f"The true total is {total}.")
     if updates and all(copy.heard == updates for copy in s.copies.values()):
@@ -93,7 +93,6 @@ def describe_state_based_step(model: Any, step: TraceStep) -> str | None:
     r = step.arguments.get("r")
     verbs = {
         "replica_increments": "increments the counter",
-        "replica_decrements": "decrements the counter",
         "replica_receives": f"merges a state from {step.arguments.get('sender')}",
         "replica_loses_its_disk": "loses its disk",
     }
@@ -142,58 +141,12 @@ def describe_tagged_step(model: Any, step: TraceStep) -> str | None:
     return None
 
 
-def draw_replicated_cas_counter(model: Any, s: Any) -> Picture:
-    """Each acceptor's promise and vote."""
-    rows = {
-        Cell(a, "down", "muted") if a in s.down else a: [
-            f"ballot {copy.promised}",
-            Cell(f"count {copy.vote.register.value}", f"ballot {copy.vote.ballot}", color=copy.vote.ballot),
-        ]
-        for a, copy in s.copies.items()
-    }
-    tones: dict[str, Tone] = {"idle": "plain", "returned": "good"}
-    return [
-        *(
-            Role(
-                c,
-                local.phase,
-                f"ballot {local.ballot}" if local.ballot else "",
-                tones.get(local.phase.value, "active"),
-            )
-            for c, local in s.clients.items()
-        ),
-        *(Role(a, "down", tone="muted") if a in s.down else Role(a, "acceptor") for a in s.copies),
-        Grid(rows, ["promised", "accepted"]),
-    ]
-
-
-def describe_replicated_cas_step(model: Any, step: TraceStep) -> str | None:
-    """Describe a step of CASPaxos."""
-    a, b, c = (step.arguments.get(name) for name in "abc")
-    after = step.after
-    match step.action:
-        case "client_prepares":
-            return f"{c} starts ballot {b}, and asks the acceptors for a promise"
-        case "acceptor_promises":
-            return f"{a} answers {c}'s ballot {after.clients[c].ballot}, and reports the count {after.copies[a].vote.register.value}"
-        case "client_proposes" if (proposal := after.proposals[after.clients[c].ballot]) is not None:
-            return f"{c} has heard from a majority, and proposes the count {proposal.value}"
-        case "acceptor_accepts":
-            return f"{a} accepts the count {after.proposals[b].value} in ballot {b}"
-        case "client_returns" | "client_proposes":
-            return f"The increment of {c} returns"
-        case "acceptor_fails":
-            return f"{a} fails"
-    return None
-
-
 HOOKS = {
     "CounterReplicas": {
         "picture": draw_counter_replicas,
         "caption": describe_replica_step,
         "message_label": label_counts,
     },
-    "ReplicatedCasCounter": {"picture": draw_replicated_cas_counter, "caption": describe_replicated_cas_step},
     "StateBased": {"picture": draw_state_based, "caption": describe_state_based_step},
     "TaggedCounter": {"picture": draw_tagged_counter, "caption": describe_tagged_step},
 }

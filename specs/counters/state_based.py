@@ -6,7 +6,7 @@ RR-7506, 2011, section 2.
 
 Each replica holds a payload, which it reads and updates without coordination. It periodically sends the
 payload to the others, which merge it into theirs. The payload, its updates and the merge are defined by the
-counters that build on this module: `grow_only_counter.py` and `plus_minus_counter.py`.
+subclass, as in `grow_only_counter.py`.
 
 Guarantees and their assumptions:
 

@@ -90,7 +90,7 @@ State = SystemState[Replica]
 
 @frozen
 class ReferenceVersionedCounter(System[Replica]):
-    """A counter that every replica updates on its own, and whose replicas converge."""
+    """A plus-minus counter that every replica updates on its own, and whose replicas converge."""
 
     lossy: bool = True
     duplicating: bool = True

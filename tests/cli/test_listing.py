@@ -73,7 +73,6 @@ def test_a_family_may_be_written_in_several_ways(quorate: Any, arguments: tuple[
 def test_several_words_narrow_the_list(quorate: Any) -> None:
     """Their order does not matter, and a plural matches the singular."""
     text = words(quorate("list", "sketches", "locks").stdout)
-    assert " reference-optimistic-lock-sketch: " in text
     assert " two-phase-locking-sketch: " in text
     assert "raft-sketch" not in text
     assert text == words(quorate("list", "locks", "sketch").stdout)

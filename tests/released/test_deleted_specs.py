@@ -25,6 +25,8 @@ REFERENCES = {name: f"reference-{name}" for name in SAME_NAME.split()} | {
     "lease-lock": "reference-pessimistic-lock",
     "mutex": "reference-pessimistic-lock",
     "paxos": "multi-paxos",
+    "plus-minus-counter": "reference-versioned-counter",
+    "replicated-cas-counter": "reference-cas-counter",
 }
 """By the start of a deleted id, after any `simple-`."""
 

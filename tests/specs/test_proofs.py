@@ -40,7 +40,6 @@ NOT_UNROLLED = NOT_SOLVED | {
     "forgotten-outcomes",
     "grow-only-counter",
     "heartbeat-nodes",
-    "replicated-cas-counter",
     "timestamp-ordering",
     "two-phase-commit-sites",
     "two-phase-locking",

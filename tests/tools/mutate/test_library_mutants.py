@@ -16,13 +16,13 @@ from tests.manifest import AUXILIARY
 DONE = [
     "two-phase-commit", "paxos", "raft",
     "consensus", "voting", "transaction-commit",
-    "tagged-counter", "grow-only-counter", "plus-minus-counter",
+    "tagged-counter", "grow-only-counter",
     "failure-detector", "heartbeat-nodes",
     "majority-vote",
     "timestamp-ordering", "two-phase-locking",
     "two-phase-commit-sites", "forgotten-outcomes", "raft-elections",
     "zab-settled", "paxos-commit", "raft-reconnection",
-    "replicated-cas-counter", "raft-transfer", "raft-lost-disk", "three-phase-commit-sites",
+    "raft-transfer", "raft-lost-disk", "three-phase-commit-sites",
     "raft-snapshots", "failover-servers", "raft-pre-vote", "raft-reads",
     "raft-membership", "raft-store", "paxos-nodes", "causal-replicas", "zab",
     "outbox", "cache-aside", "saga",
@@ -48,7 +48,7 @@ ELSEWHERE = [
 
 SMALL = [
     "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit",
-    "grow-only-counter", "plus-minus-counter", "heartbeat-nodes", "failure-detector",
+    "grow-only-counter", "heartbeat-nodes", "failure-detector",
     "majority-vote", "forgotten-outcomes", "fifo-broadcast", "causal-broadcast",
     "total-order-broadcast", "simple-two-phase-commit",
     "reference-failure-detector", "reference-versioned-counter", "reference-timestamp-store",
