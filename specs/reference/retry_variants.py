@@ -1,8 +1,8 @@
 """Mistakes in `reference-retry`. Each variant changes one thing."""
 
-from quorate import NodeId, System, always, each, frozen
+from quorate import Durable, NodeId, System, always, each, frozen
 
-from specs.reference.retry import Call, Client, Executed, Order, Placed, ReferenceRetry, Result, Server, State
+from specs.reference.retry import Call, Client, Executed, Order, ReferenceRetry, Result, Server, State
 
 
 class ForgetfulServer(Server):
@@ -51,6 +51,12 @@ class ReferenceRetryForgetsEffects(ReferenceRetry, System[UnsyncedServer | Clien
 
 class ForgetfulClient(Client):
     pending: Order | None = None
+    heard: Durable[int] = 0  # the latest call that has completed; only the property reads it
+
+    def finish(self, m: Result) -> None:
+        if self.pending is not None and m.sequence == self.sequence:
+            self.heard = m.sequence
+        super().finish(m)
 
 
 @frozen
@@ -62,8 +68,10 @@ class ReferenceRetryForgetsCalls(ReferenceRetry, System[Server | ForgetfulClient
 
     @always
     def outcomes_are_reported(self, w: State) -> bool:
-        """Once no client waits, every executed order has been acknowledged."""
-        placed = {reply.position for reply in w.replies if isinstance(reply, Placed)}
-        return any(isinstance(c, Client) and c.pending is not None for c in w.nodes.values()) or all(
-            len(server.orders) == len(placed) for server in w.nodes.values() if isinstance(server, Server)
+        """A client that waits for nothing has heard the result of its latest executed call."""
+        return all(
+            client.pending is not None or server.completed[n].sequence <= client.heard
+            for n, client in w.nodes.items()
+            for server in w.nodes.values()
+            if isinstance(client, ForgetfulClient) and isinstance(server, Server)
         )
