@@ -110,12 +110,12 @@ def build_caption(
 
 
 def find_handler(step: TraceStep) -> Callable[..., Any] | None:
-    """Return the method of a node class that handles the event of a step."""
+    """Return the method of a node class that handles the event of a step. Of several, it is the most specific."""
     node = None if step.node is None else step.before.nodes[step.node]
     if not isinstance(node, BaseNode):
         return None
     events = {"message": step.message, "request": step.command}
-    for handler in handlers_of(type(node)):
+    for handler in sorted(handlers_of(type(node)), key=lambda handler: len(handler.types)):
         if (
             handler.name == step.timer
             if handler.kind == "timer"

@@ -1,7 +1,7 @@
 """Finds the step at which two related models diverge on a trace, and the source lines that make the difference.
 
 The step is taken again in both models, with a tracer that records what their differing methods run and return. The
-first method whose results differ is the cause.
+first method whose results differ is the cause. At a crash, the cause is a field that is `Durable` in only one model.
 """
 
 import ast
@@ -19,13 +19,17 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.engine.why.named_steps import decode_arguments, find_action
+from checker.explorer.scheduler import CRASH
 from checker.explorer.simulator import Execution, Simulator, TraceState
 from checker.frontend.counterparts import pair_classes, translate
 from checker.frontend.display.show import show
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
+from checker.lang.errors import Location
+from checker.lang.hints import durability
 from checker.lang.node_handlers import parts_of
+from checker.lang.plain import python_class
 from checker.lang.tracing import call_traced
 
 MAX_LINES = 4
@@ -52,6 +56,8 @@ def find_divergence(
     step = _find_step(own, states, other, replay)
     if step is None:
         return None
+    if (forgotten := _quote_forgotten_field(own, other, states[step])) is not None:
+        return {"step": step, **forgotten}
     pairs = list_differing_methods(own, other)
     calls: list[list[_Call]] = [[], []]
     if step > 0 and own.system.declaration.tabulation is None:  # a step from a table runs no code
@@ -70,6 +76,29 @@ def find_divergence(
     quoted = [cause[side] if cause and cause[side].name == name else _Call(name) for side in (0, 1)]
     sources = [_quote(pairs[name][side], bodies[side], bodies[1 - side], quoted[side]) for side in (0, 1)]
     return {"step": step, "method": name, "sources": sources}
+
+
+def _quote_forgotten_field(own: Simulator, other: Simulator, state: TraceState) -> dict[str, Any] | None:
+    """Return the declarations of a field that only one model keeps, if the step crashes a node that has it."""
+    if not state.action_name.startswith(CRASH) or not parts_of(type(own.model)):
+        return None
+    node = python_class(type(state.state.nodes[state.event.at]))
+    for parts in zip(parts_of(type(own.model)), parts_of(type(other.model)), strict=False):
+        ours, theirs = (durability(part.state) for part in parts)
+        name = next((name for name in ours if theirs.get(name, ours[name]) != ours[name]), None)
+        if name is not None and parts[0].state is node:
+            return {
+                "method": name,
+                "sources": [_quote_line(source.at_field(part.state, name)) for part in parts],
+            }
+    return None
+
+
+def _quote_line(at: Location | None) -> dict[str, Any] | None:
+    if at is None:
+        return None
+    line = {"number": at.line, "text": source.line_text(at.file, at.line).strip(), "differs": True}
+    return {"file": Path(at.file).name, "result": None, "lines": [line]}
 
 
 def _find_untraced_cause(simulator: Simulator, state: TraceState, methods: Collection[str]) -> str | None:

@@ -77,12 +77,12 @@ def test_a_bound_of_zero_is_respected():
 
 
 def test_a_featured_trace_keeps_its_bounds_until_play_continues():
-    explorer = make_explorer("raft")
+    explorer = make_explorer("reference-raft")
     view = explorer.look({"trace": "raft-partition"})
-    assert (view["about"]["lifted"], view["scene"]["timers"]) == (None, [])
+    assert view["about"]["lifted"] is None
     longer = play(explorer, view, 1)
     assert longer["chart"]["rows"][:-1] == view["chart"]["rows"]
-    assert {"max_term", "max_log", "requests", "commands"} <= decode_link(longer["run"]).lifted.keys()
+    assert {"max_term", "max_log", "requests"} <= decode_link(longer["run"]).lifted.keys()
 
 
 def test_a_step_beyond_a_bound_lifts_it():

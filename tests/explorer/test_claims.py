@@ -43,7 +43,7 @@ def test_a_constant_that_is_the_bug_is_not_copied_to_the_correct_protocol():
 
 @pytest.mark.parametrize(
     "spec",
-    ["quorum-register-quorums-miss", "majority-vote-common-cause", "pessimistic-lock-drifts"],
+    ["majority-vote-common-cause", "reference-failure-detector-waits-one-period"],
 )
 def test_a_variant_of_constants_is_compared_with_the_librarys_defaults(spec):
     (correct,) = find_correct_model(spec, find(spec)).values()

@@ -118,7 +118,7 @@ def test_a_link_of_another_spec_opens_at_the_initial_state() -> None:
 
 
 def test_several_initial_states_are_offered() -> None:
-    explorer = make_explorer("three-phase-commit")
+    explorer = make_explorer("reference-two-phase-commit")
     view = explorer.look({})
     assert len(view["starts"]) > 1
     other = explorer.look({"run": view["run"], "take": view["starts"][1]["do"], "anew": True})

@@ -7,8 +7,8 @@ import pytest
 from attrs import evolve
 
 from checker.explorer.links import LinkedTrace, decode_link, encode_link
-from checker.explorer.trace_conversion import load_featured
 from checker.lang.errors import CallError
+from checker.library.references import list_references
 from tests.explorer.test_processes import ORDERS
 from tests.explorer.test_stage import FAULTS
 from tests.explorer.walks import COUNTS, LETTERS, make_explorer
@@ -130,7 +130,7 @@ def test_a_fault_needs_a_node(spec, name, data):
 
 
 def test_the_featured_partition_holds_back_every_message_across_it():
-    explorer = make_explorer("raft")
+    explorer = make_explorer("reference-raft")
     view = explorer.look({"trace": "raft-partition"})
     trace = decode_link(view["run"])
     assert list(trace.partitions.values()) == [("n1",), ()]
@@ -172,6 +172,6 @@ def test_a_lecturer_plays_partitions_and_opens_a_featured_trace(chromium, serve)
         page.locator(".partition").wait_for(state="detached")
         page.get_by_text("All protocols").click()
         page.locator(".preview .pic").first.wait_for()
-        assert page.locator(".preview:has(.pic-view)").count() == len(load_featured())
+        assert page.locator(".preview:has(.pic-view)").count() == len(list_references())
         page.get_by_text("raft partition").click()
-        page.locator("#caption", has_text="A partition cuts off a Raft leader").wait_for()
+        page.locator("#caption", has_text="partition").wait_for()

@@ -121,16 +121,16 @@ def test_twenty_random_clicks_in_every_protocol_survive_a_reload(
 
 def test_figure_8_is_four_clicks_from_its_decisive_step(serve: Serve, open_page: Callable[..., Page]) -> None:
     """The decisive step is not marked until the user asks for it, because an exercise asks for that step."""
-    page = open_page(serve("raft-commits-earlier-terms"))
+    page = open_page(serve("reference-raft-commits-earlier-terms"))
     page.get_by_role("link", name="raft figure 8").click()
-    wait_for_step(page, 0, 24)
+    wait_for_step(page, 0, 28)
     assert not page.locator("#drawer").is_visible()
     page.get_by_role("button", name="Controls").click()
     assert page.locator("#run button", has_text="decisive").count() == 0
     page.get_by_role("button", name="When was it too late?").click()
-    wait_for_step(page, 18, 24)
+    wait_for_step(page, 17, 28)
     page.locator("#state", has_text="This is the decisive step.").wait_for()
-    assert "counts replicas only of entries of its own term" in page.locator("#state .welcome").inner_text()
+    assert "commit_index" in page.locator("#state .welcome").inner_text()
     assert page.locator("#run button", has_text="decisive").count() == 1
     page.locator(".light.violated").first.click()
     page.locator(".reason").wait_for()

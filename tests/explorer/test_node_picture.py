@@ -55,6 +55,7 @@ def test_only_the_entries_that_a_node_knows_to_be_final_are_ticked(paxos):
 def test_a_caption_names_the_changed_fields_and_the_reply(paxos):
     captions = [view["scene"]["caption"] for view in paxos[1]]
     assert captions[2] == "n2 receives “Prepare ballot 1” from n1. It sets promised to 1."
+    assert paxos[1][2]["scene"]["handler"].startswith("`promise`: ")
     assert any("It sets chosen to 1" in text and "It replies “Chosen" in text for text in captions)
 
 

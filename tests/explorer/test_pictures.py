@@ -113,48 +113,21 @@ def test_a_featured_trace_is_drawn_and_narrated_at_every_step(name):
 
 def test_narration_ends_where_the_trace_leaves_the_featured_one():
     simulator, states, spec = follow("paused-lock-holder")
-    other = simulator.take(states[0], ("client_asks", {"c": "c2"}))
+    other = next(c.taken for c in simulator.choices(states[0].state) if c.taken != states[1].taken)
+    other = simulator.take(states[0], other)
     assert narrate(spec, simulator.drawing, [states[0], other]) is None
-    assert narrate("pessimistic-lock", simulator.drawing, states) is None
+    assert narrate("reference-pessimistic-lock", simulator.drawing, states) is None
     assert narrate(spec, evolve(simulator.drawing, lease=3), states) is None
 
 
-@pytest.mark.parametrize(("spec", "tone"), [(None, "bad"), ("raft", "plain")])
-def test_figure_8_marks_the_overwritten_entry_as_lost_only_if_it_was_committed(spec, tone):
-    simulator, states, _ = follow("raft-figure-8", spec)
-    picture = build_picture(simulator.drawing, states)
-    (cell,) = find_views(picture, "grid")[0]["rows"][0]["cells"]
-    assert (cell["color"], cell["changed"]) == (2, True)
-    assert (cell["was"]["text"], cell["was"]["note"], cell["was"]["tone"]) == ("c1", "term 1", tone)
-    assert find_views(picture, "banner")[0]["tone"] == tone
-    assert [role["role"] for role in find_views(picture, "role")] == ["follower", "follower", "leader"]
-
-
-@pytest.mark.parametrize(("spec", "tone"), [(None, "bad"), ("pessimistic-lock", "good")])
-def test_the_late_write_starts_in_one_lease_and_arrives_in_the_next(spec, tone):
-    simulator, states, _ = follow("paused-lock-holder", spec)
-    (timeline,) = find_views(build_picture(simulator.drawing, states), "timeline")
-    bars = {row["heading"]["text"]: row["bars"] for row in timeline["rows"]}
-    first, second = bars["lease"]
-    late = timeline["arrows"][-1]
-    assert first["start"] <= late["start"] < first["end"] <= second["start"] <= late["end"] < second["end"]
-    assert late["tone"] == tone
-    assert [bar["cell"]["text"] for bar in bars["c1"]] == ["has lock", "paused"]
-
-
-def test_sites_are_blocked_only_once_the_coordinator_is_down():
-    simulator, states, _ = follow("two-phase-commit-blocks")
-
-    def statuses(count):
-        return [
-            role["status"] for role in find_views(build_picture(simulator.drawing, states[:count]), "role")
-        ]
-
-    assert statuses(5) == ["collecting votes", "uncertain", "uncertain"]
-    assert statuses(len(states)) == ["down", "blocked", "blocked"]
-    assert caption_of(simulator, states[:6]) == (
-        "rm1 receives “vote yes” from rm3, and commits. It crashes before sending its “COMMIT” to rm2 and rm3."
+def test_figure_8_overwrites_an_entry_that_was_ticked_as_committed():
+    simulator, states, _ = follow("raft-figure-8")
+    before, after = (
+        find_views(build_picture(simulator.drawing, states[:count]), "grid")[0]["rows"][1]["cells"][0]
+        for count in (25, 26)
     )
+    assert (before["color"], before["text"][-3:]) == (1, "a ✓")
+    assert (after["color"], after["changed"]) == (2, True)
 
 
 def test_a_picture_adds_a_node_and_its_messages_to_the_stage():

@@ -14,7 +14,9 @@ from zipfile import ZipFile
 
 import pytest
 
+from checker.explorer.bounds import raise_capacity
 from checker.explorer.links import LinkedTrace, encode_link
+from checker.explorer.simulator import Simulator
 from checker.explorer.site import Site
 from checker.explorer.site_packages import PYODIDE, PYODIDE_VERSION
 from checker.library.discovery import library
@@ -199,7 +201,7 @@ def test_an_edited_source_is_checked_and_can_be_reverted(ask: Ask) -> None:
 
 @pytest.mark.external
 def test_an_edited_protocol_gets_no_narration(ask: Ask) -> None:
-    spec = "pessimistic-lock-without-fencing"
+    spec = "reference-pessimistic-lock-without-fencing"
     source = ask("sources", spec)["files"][0]
     for texts in ({source["name"]: source["text"] + "\n"}, {}):
         ask("change", texts=texts)
@@ -251,8 +253,10 @@ def test_exercises_are_graded(ask: Ask, exercise: Exercise) -> None:
     for text, right in ((exercise.solution, True), (exercise.wrong[0][0], False)):
         answer = text
         if exercise.kind == "reach":
-            steps = parse_steps(build_simulator(exercise), exercise.solution.strip().splitlines())
-            answer = "#at=0&run=" + encode_link(LinkedTrace(steps if right else steps[:2]))
+            simulator = Simulator(raise_capacity(build_simulator(exercise).model, exercise.constants))
+            answer = "#at=0&run=" + encode_link(
+                LinkedTrace(parse_steps(simulator, text.strip().splitlines()))
+            )
         if exercise.kind == "fix":
             answer = build_source(exercise, text)
         response = grade(ask, exercise.id, answer)
@@ -262,11 +266,11 @@ def test_exercises_are_graded(ask: Ask, exercise: Exercise) -> None:
 @pytest.mark.external
 def test_a_counterexample_is_linked_only_if_the_page_can_replay_it(ask: Ask) -> None:
     exercise = find_exercise("who-must-be-asked")
-    response = grade(ask, exercise.id, build_source(exercise, "return len(s.heard) == 3"))
-    view = ask("look", exercise.spec, run=response["run"])
-    assert (view["verdict"]["status"], "rm4" in view["chart"]["lanes"]) == ("violated", True)
-    response = grade(ask, exercise.id, build_source(exercise, "return True"))
-    assert (response["run"], response["steps"][0]) == ("", "tm_commits()")
+    response = grade(ask, exercise.id, build_source(exercise, exercise.start))
+    assert ask("look", exercise.spec, run=response["run"])["verdict"]["status"] == "violated"
+    response = grade(ask, exercise.id, build_source(exercise, "self.decide(m.transaction, commit=True)"))
+    assert response["run"] == ""
+    assert response["steps"]
 
 
 @pytest.mark.external

@@ -158,10 +158,10 @@ def test_a_lecturers_exercise_is_graded_even_after_an_endless_loop(page, address
 
 def test_without_python_a_prediction_shows_its_trace_but_not_the_next_step(page, site):
     page.goto((site / "explore.html").as_uri() + "?exercise=what-the-manager-knows")
-    page.locator("#position", has_text="step 2 of 2").wait_for()
+    page.locator("#position", has_text="step 3 of 3").wait_for()
     page.get_by_role("button", name="Controls").click()
     assert page.locator("#state button.step:visible").count() == 0
-    page.get_by_label("your answer").fill("{rm2}")
+    page.get_by_label("your answer").fill("{n3}")
     page.keyboard.press("Enter")
     expect_verdict(page, "plays only recorded traces")
 

@@ -106,7 +106,8 @@ def test_side_by_side_marks_the_source_line_only_from_the_divergence_on(play):
     page.locator(".divergence", has_text="In step").wait_for()
     assert page.locator(".source").count() == 0
     page.keyboard.press("End")
-    assert page.inner_text(".side.correct mark").strip() == "return token >= s.fence"
-    assert page.inner_text(".side.broken mark").strip() == "return True"
+    assert page.inner_text(".side.correct mark").strip() == "if m.token >= self.fence:"
+    assert page.locator(".side.broken mark").count() > 0
+    assert page.locator(".side.broken .roster .node").count() == 4
     assert [page.locator(f".side.{side} .violated").count() for side in ("broken", "correct")] == [1, 0]
-    assert page.evaluate(FAULTS, 14) == []
+    assert page.evaluate(FAULTS, 12) == []

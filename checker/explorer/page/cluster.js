@@ -1,6 +1,6 @@
 // Draws the nodes in two rows, and the messages in the network between them.
 // Everything is laid out by the browser, so nothing overlaps. What does not fit is left to the drawer, and counted.
-import { h, prose, svg, words } from "./dom.js";
+import { glue, h, prose, svg, words } from "./dom.js";
 import { value } from "./values.js";
 
 const MAX_WAITING = 2; // older messages that are shown beside those of the current step
@@ -20,7 +20,7 @@ export function drawRoster(frame) {
   if (!cards.length || !cards.every((card) => roles.has(card.name))) return null;
   const groups = Map.groupBy(frame.scene.messages.filter((message) => message.fate !== "waiting"), ({ from, text, fate }) => JSON.stringify([from, text, fate]));
   const packets = [...groups.values()].map((group) => drawMessage({ ...group[0], to: group.map((message) => message.to).join(", ") }, new Map(), {}));
-  const roster = h("div", { class: "roster" }, cards.map((card) => drawNode(frame, card, roles.get(card.name), {})), packets);
+  const roster = h("div", { class: "roster" }, h("div", {}, cards.map((card) => drawNode(frame, card, roles.get(card.name), {}))), h("div", {}, packets));
   whenLaidOut(roster, () => fit(roster, [], [1, 0.9, 0.8]));
   return roster;
 }
@@ -136,7 +136,7 @@ function drawMessage(message, nodes, controls) {
   const button = controls.deliver && "index" in message && { type: "button", title: "Deliver this message", onclick: () => controls.deliver(message.index) };
   const needsRoute = "index" in message || !nodes.has(message.from) || !nodes.has(message.to);
   const route = isLost ? `✖ lost, to ${message.to}` : needsRoute && `${message.from} → ${message.to}` + (message.copies > 1 ? ` ×${message.copies}` : "");
-  return h(button ? "button" : "div", { class: "packet " + message.fate + (message.isHeld ? " held" : ""), ...button }, h("b", {}, prose(words(message.text))), route && h("span", {}, route));
+  return h(button ? "button" : "div", { class: "packet " + message.fate + (message.isHeld ? " held" : ""), ...button }, h("b", {}, prose(glue(words(message.text)))), route && h("span", {}, route));
 }
 
 // -- fitting --

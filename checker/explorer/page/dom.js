@@ -32,6 +32,9 @@ export function words(text) {
 
 const CONSTANTS = { True: "yes", False: "no", None: "none" };
 
+// Keep a number on the line of its field's name.
+export const glue = (text) => text.replace(/([a-z]) (?=-?\d)/g, "$1\u00a0");
+
 // Turn the `code` spans of a sentence into elements.
 export function prose(text) {
   return text.split("`").map((part, index) => (index % 2 ? h("code", {}, part) : part));

@@ -3,7 +3,7 @@
 // The picture is HTML, so that text wraps and is never clipped. It takes the largest font size at which it fits
 // its container.
 
-import { h, svg } from "./dom.js";
+import { glue, h, svg } from "./dom.js";
 
 const PIC_COLORS = 6;
 const PIC_LEGIBLE_FONT = 18;
@@ -54,7 +54,7 @@ function picCell(cell, extra = "") {
 }
 
 function picText(cell) {
-  return [h("b", {}, cell.text), cell.note && h("small", {}, cell.note)];
+  return [h("b", {}, glue(cell.text)), cell.note && h("small", {}, cell.note)];
 }
 
 function picHeading(cell) {
