@@ -472,6 +472,11 @@ def test_a_store_keeps_an_expiry_and_never_discards_a_committed_write(cluster, t
         cluster("stop")
         shutil.rmtree(tmp_path / "c" / "n2")
         shutil.copytree(tmp_path / "backup", tmp_path / "c" / "n2")
+        # The guard compares terms, so these two must not write in a term that n2 has forgotten.
+        for _ in range(2):
+            cluster("start", "n2", "n3")
+            store.put("other", "waits for a leader")
+            cluster("stop")
         cluster("start", "n2", "n3")
         for number in range(5):
             store.put("other", str(number))
