@@ -6,7 +6,7 @@
 | a list | a log, aligned with those of the other nodes |
 | the only integer that has the list's bound | a tick on as many entries |
 | a set of nodes | a tally |
-| a dict of records | a table with a column for each key |
+| a dict of records | a table of its keys |
 | any other | a cell in the node's row |
 
 `format_named` writes every value, here and in captions, messages and Controls, so that it looks the same everywhere.
@@ -234,7 +234,11 @@ def _draw_tables(nodes: Mapping[NodeId, BaseNode], headings: Mapping[NodeId, Cel
             headings[me]: [Cell(_format_item(table[key], None)) if key in table else None for key in keys]
             for me, table in tables.items()
         }
-        if keys:
+        if keys and len(rows) == 1:  # a single row would be too wide
+            ((heading, cells),) = rows.items()
+            column = f"{_format_name(name)} of {heading.value}"
+            yield Grid({format_named(key): [cell] for key, cell in zip(keys, cells, strict=True)}, [column])
+        elif keys:
             yield Grid(rows, [f"{_format_name(name)}: {format_named(keys[0])}", *map(format_named, keys[1:])])
 
 
