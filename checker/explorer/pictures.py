@@ -9,7 +9,7 @@ import traceback
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cache
-from itertools import groupby
+from itertools import groupby, takewhile
 from pathlib import Path
 from typing import Any, cast, get_args
 
@@ -100,10 +100,13 @@ def _mark_changes(picture: list[JSON], previous: list[JSON]) -> None:
     grids, old_grids = ([view for view in views if view["view"] == "grid"] for views in (picture, previous))
     for grid, old_grid in zip(grids, old_grids, strict=False):
         old_rows = {row["heading"]["text"]: row["cells"] for row in old_grid["rows"]}
+        has_scrolled = grid["columns"][:1] != old_grid["columns"][:1]
         for row in grid["rows"]:
             old_cells = old_rows.get(row["heading"]["text"], [])
             for index, cell in enumerate(row["cells"]):
-                if cell is not None and [cell] != old_cells[index : index + 1]:
+                if cell is not None and cell not in (
+                    old_cells if has_scrolled else old_cells[index : index + 1]
+                ):
                     cell["changed"] = True
 
 
@@ -224,27 +227,40 @@ def _convert_timeline(model: Model[Any], view: Timeline) -> JSON:
 # -- narration --
 
 
-def narrate(spec: str, model: Model[Any], states: Sequence[TraceState]) -> str | None:
-    """Return the narration of the last step, if the trace so far is the beginning of a featured trace of `spec`."""
-    of_spec = (trace for trace in _read_featured_traces() if trace["spec"] == spec)
-    featured = [trace for trace in of_spec if len(trace["steps"]) >= len(states)]
-    taken = featured and json.loads(json.dumps([state.taken for state in states[1:]]))
+def narrate(spec: str, model: Model[Any], states: Sequence[TraceState], at: int) -> str | None:
+    """Return the narration of a step, if the trace follows a featured trace of `spec` up to there.
+
+    Featured traces may begin alike, so the one counts that the whole trace follows longest.
+    """
     constants = constants_of(model)
-    for trace in featured:
-        steps = trace["steps"][: len(states)]
+    featured = [
+        trace["steps"]
+        for trace in _read_featured_traces()
+        if trace["spec"] == spec
         # The explorer raises the network's capacity, which changes no step.
-        required = {name: value for name, value in trace["constants"].items() if name != "max_in_flight"}
-        if (
-            all(constants.get(name) == value for name, value in required.items())
-            and [[step["action"], step.get("arguments", {})] for step in steps[1:]] == taken
-            and "caption" in steps[-1]
-        ):
-            return str(steps[-1]["caption"])
-    return None
+        and all(
+            constants.get(name) == value
+            for name, value in trace["constants"].items()
+            if name != "max_in_flight"
+        )
+    ]
+    if not featured:
+        return None
+    taken = json.loads(json.dumps([state.taken for state in states[1 : max(map(len, featured))]]))
+
+    def count_shared(steps: list[JSON]) -> int:
+        same = (
+            [step["action"], step.get("arguments", {})] == own
+            for step, own in zip(steps[1:], taken, strict=False)
+        )
+        return sum(takewhile(bool, same))
+
+    steps = max(featured, key=count_shared)
+    return steps[at].get("caption") if at <= count_shared(steps) else None
 
 
 @cache
 def _read_featured_traces() -> list[JSON]:
     return [
-        json.loads(file.read_text(encoding="utf-8")) for file in sorted((SPECS / "runs").rglob("*.run.json"))
+        json.loads(file.read_text(encoding="utf-8")) for file in sorted((SPECS / "runs").glob("*.run.json"))
     ]

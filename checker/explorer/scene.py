@@ -20,7 +20,6 @@ from checker.explorer.captions import (
 )
 from checker.explorer.network import list_messages
 from checker.explorer.packets import extract_packet, iter_in_flight
-from checker.explorer.pictures import narrate
 from checker.explorer.scheduler import list_timers
 from checker.explorer.simulator import Arrow, Simulator, TraceState
 from checker.frontend.display.process_view import strip_locations
@@ -39,7 +38,7 @@ MAX_DOC_LENGTH = 160
 
 
 def build_scene(
-    simulator: Simulator, states: Sequence[TraceState], spec: str, isolated: Sequence[str] = ()
+    simulator: Simulator, states: Sequence[TraceState], isolated: Sequence[str] = ()
 ) -> dict[str, Any]:
     """Return the scene of the last step of a trace."""
     event, arrows = states[-1].event, list_arrows(simulator, states)[-1]
@@ -49,7 +48,6 @@ def build_scene(
         "caption": caption,
         "handler": _describe_handler(simulator.drawing, states),
         **_describe_tasks(simulator, states),
-        "narration": narrate(spec, simulator.drawing, states),
         "actor": None if event.at is None else show(event.at),
         "messages": _list_traffic(simulator, states),
         "isolated": list(isolated),

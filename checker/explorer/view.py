@@ -12,7 +12,7 @@ from checker.explorer.calls import list_arrows
 from checker.explorer.cards import Cards
 from checker.explorer.indicators import build_indicators
 from checker.explorer.listing import build_listing
-from checker.explorer.pictures import build_picture
+from checker.explorer.pictures import build_picture, narrate
 from checker.explorer.scene import build_scene
 from checker.explorer.simulator import RefusedStep, Simulator, TraceState
 from checker.explorer.steps import group_enabled_steps
@@ -29,22 +29,21 @@ def build_view(
     spec: str = "",
     isolated: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Return the view at index `at`: its frame, and the sequence chart of the whole trace."""
+    """Return the view at index `at`: its frame, and the chart of the whole trace. `spec` selects the narration."""
     chart = build_chart(simulator, states)  # first, so that one replay finds the calls of all steps
+    frame = build_frame(simulator, states[: at + 1], isolated)
+    frame["scene"]["narration"] = narrate(spec, simulator.drawing, states, at)
     return {
-        **build_frame(simulator, states[: at + 1], spec, isolated),
+        **frame,
         "chart": chart,
         "parted": None if refused is None else asdict(refused),
     }
 
 
 def build_frame(
-    simulator: Simulator, states: Sequence[TraceState], spec: str = "", isolated: Sequence[str] = ()
+    simulator: Simulator, states: Sequence[TraceState], isolated: Sequence[str] = ()
 ) -> dict[str, Any]:
-    """Return what the page shows of the last state of a trace. `spec` selects the narration of a featured trace.
-
-    `isolated` names the nodes that a partition cuts off.
-    """
+    """Return what the page shows of the last state of a trace. `isolated` names the nodes that a partition cuts off."""
     state = states[-1].state
     steps = group_enabled_steps(simulator, states, isolated)
     buttons = [*steps["others"], *(step for card in steps["cards"].values() for step in card)]
@@ -52,7 +51,7 @@ def build_frame(
     indicators = build_indicators(simulator, states, stuck=inside and is_deadlock(simulator.system, state))
     deliveries = [message["deliver"] for message in steps["messages"] if message["deliver"]]
     before = states[-2].state if len(states) > 1 else None
-    scene, picture = build_scene(simulator, states, spec, isolated), build_picture(simulator.drawing, states)
+    scene, picture = build_scene(simulator, states, isolated), build_picture(simulator.drawing, states)
     if declared := [{**view, "fate": "received"} for view in picture if view["view"] == "message"]:
         scene["messages"] = declared + [each for each in scene["messages"] if each["fate"] != "received"]
     return {

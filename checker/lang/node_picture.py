@@ -219,7 +219,7 @@ def _keep_last_columns(rows: dict[Cell, list[Cell | None]]) -> dict[Cell, list[C
     widths = [
         max(len(cell.value) if cell else 0 for cell in column) for column in zip(*rows.values(), strict=True)
     ]
-    count = max(1, sum(width * len(rows) <= MAX_GRID_TEXT for width in accumulate(reversed(widths))))
+    count = max(1, sum(width * max(3, len(rows)) <= MAX_GRID_TEXT for width in accumulate(reversed(widths))))
     return {heading: cells[-count:] for heading, cells in rows.items()}
 
 
@@ -256,9 +256,10 @@ def _draw_fields(
             for name in layouts[me].others
         ]
         for me, node in nodes.items()
+        if layouts[me].others
     }
     columns = [] if is_mixed else [*map(_format_name, next(iter(layouts.values())).others)]
-    return Grid(rows, columns) if any(rows.values()) else None
+    return Grid(rows, columns) if rows else None
 
 
 # -- values --

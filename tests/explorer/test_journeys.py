@@ -132,6 +132,7 @@ def test_figure_8_is_four_clicks_from_its_decisive_step(serve: Serve, open_page:
     page.locator("#state", has_text="This is the decisive step.").wait_for()
     assert "commit_index" in page.locator("#state .welcome").inner_text()
     assert page.locator("#run button", has_text="decisive").count() == 1
+    page.keyboard.press("End")
     page.locator(".light.violated").first.click()
     page.locator(".reason").wait_for()
 

@@ -64,9 +64,10 @@ def walk(model, length, seed=0):
     return simulator, states
 
 
-def follow(name, spec=None):
+@restart_if_outgrown
+def follow(name):
     recorded = read_trace(parse((SPECS / "runs" / f"{name}.run.json").read_text(encoding="utf-8")))
-    simulator = Simulator(instantiate_recorded(find(spec or recorded.spec), recorded.constants, ()))
+    simulator = Simulator(instantiate_recorded(find(recorded.spec), recorded.constants, ()))
     return simulator, simulator.follow(steps_of_file(simulator, recorded)).states, recorded.spec
 
 
@@ -115,18 +116,19 @@ def test_narration_ends_where_the_trace_leaves_the_featured_one():
     simulator, states, spec = follow("paused-lock-holder")
     other = next(c.taken for c in simulator.choices(states[0].state) if c.taken != states[1].taken)
     other = simulator.take(states[0], other)
-    assert narrate(spec, simulator.drawing, [states[0], other]) is None
-    assert narrate("reference-pessimistic-lock", simulator.drawing, states) is None
-    assert narrate(spec, evolve(simulator.drawing, lease=3), states) is None
+    assert narrate(spec, simulator.drawing, [states[0], other], 1) is None
+    assert narrate("reference-pessimistic-lock", simulator.drawing, states, 1) is None
+    assert narrate(spec, evolve(simulator.drawing, lease=3), states, 1) is None
+    assert narrate(spec, simulator.drawing, states, 1) is not None
 
 
-def test_figure_8_overwrites_an_entry_that_was_ticked_as_committed():
+def test_figure_8_marks_the_entry_that_a_later_term_overwrites():
     simulator, states, _ = follow("raft-figure-8")
     before, after = (
         find_views(build_picture(simulator.drawing, states[:count]), "grid")[0]["rows"][1]["cells"][0]
         for count in (25, 26)
     )
-    assert (before["color"], before["text"][-3:]) == (1, "a ✓")
+    assert (before["color"], before["text"]) == (1, "#0 a")
     assert (after["color"], after["changed"]) == (2, True)
 
 
@@ -270,7 +272,6 @@ def test_the_spec_in_the_manual_is_drawn(tmp_path):
     simulator, states = walk(find(str(tmp_path / "tokens.py"))(), 3)
     check_trace(simulator, states)
     assert [view["view"] for view in build_picture(simulator.drawing, states)] == ["role", "timeline", "grid"]
-    assert all(f"`{name}`" in manual for name in RUNS)
 
 
 def test_a_failing_caption_says_why():

@@ -132,4 +132,4 @@ def test_the_boxes_of_four_services_hold_their_text(chromium, tmp_path):
 def test_the_start_page_introduces_quorate_and_the_featured_traces():
     page = start_page(load_featured(), [])
     assert "Quorate is a model checker" in page
-    assert "<p>Two-phase commit among three sites, when nothing fails.</p>" in page
+    assert ">Watch: two phase commit commits</a>" in page

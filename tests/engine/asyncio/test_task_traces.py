@@ -194,7 +194,7 @@ def test_the_explorer_shows_the_same_story(load):
     simulator = Simulator(model, True)
     steps = [next(simulator.starts()).taken]
     steps += [(step.action, dict(step.arguments)) for step in prop.trace.steps[1:]]
-    scene, last = build_scene(simulator, simulator.follow(steps).states, ""), prop.trace.steps[-1]
+    scene, last = build_scene(simulator, simulator.follow(steps).states), prop.trace.steps[-1]
     assert [event["text"] for event in scene["story"]] == [
         event.text for event in last.story if not event.is_detail
     ]
