@@ -33,7 +33,14 @@ something is asked of every single member of their only sort that has more than 
 # with the default constants, no sort has two members that could be exchanged
 ALONE = {"outbox", "saga"}
 # no sorts, with any constants
-WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-log", "store-sessions"}
+WITHOUT_SORTS = {
+    "retry-client",
+    "vector-client",
+    "write-ahead-log",
+    "abstract-log",
+    "store-locks",
+    "store-sessions",
+}
 
 
 def entries() -> list[Entry]:
