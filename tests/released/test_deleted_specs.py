@@ -121,9 +121,9 @@ def test_every_spec_that_a_cluster_may_name_exists() -> None:
     assert set(RELEASED["node protocols"]) - IDS == set()
 
 
-@pytest.mark.parametrize("file", ["quorum_replicas.py", "timestamp_replicas.py"])
-def test_an_old_copy_of_a_store_still_runs(file: str) -> None:
-    """A cluster has its own copy of a user's spec. These import from a module whose specs were deleted."""
+@pytest.mark.parametrize("file", ["quorum_replicas.py", "timestamp_replicas.py", "two_phase_commit_proof.py"])
+def test_an_old_copy_of_a_spec_still_runs(file: str) -> None:
+    """A cluster has its own copy of a user's spec. These import from modules whose content was deleted."""
     assert prepare(file, [], ["n1", "n2", "n3"]).assembly.schema is not None
 
 
