@@ -36,11 +36,20 @@ def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
     # A helper that only one of them has changes no step, unless an overriding method calls it.
     overrides = any(all(pair) for pair in list_differing_methods(simulator, other).values())
     overrides |= parts_of(type(simulator.model)) != parts_of(cls)
+    overrides |= bool(_list_unclaimed(simulator, other))
     if overrides or simulator.system.action_names != other.system.action_names:
         return other
     ours, theirs = (defaults_of(each) for each in (type(simulator.model), cls))
     kept = [name for name, value in theirs.items() if value not in (NOTHING, ours.get(name))]
     return build(kept)
+
+
+def _list_unclaimed(simulator: Simulator, other: Simulator) -> list[str]:
+    """Return the safety properties that the `other` model does not have."""
+    ours, theirs = (each.system.declaration.properties for each in (simulator, other))
+    return [
+        prop.name for prop in ours if prop.kind != "sometimes" and all(prop.name != x.name for x in theirs)
+    ]
 
 
 def _instantiate_like(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) -> Model[Any]:
@@ -87,6 +96,7 @@ def compare_trace(
         "lights": build_indicators(other, execution.states, stuck=False) if execution.states else [],
         "broken": is_broken(type(other.model)),
         "constants": _format_differing_constants(simulator.model, other.model),
+        "unclaimed": _list_unclaimed(simulator, other),
         "divergence": find_divergence(simulator, states, other, execution),
         "frames": [
             frames.get(at)

@@ -95,6 +95,7 @@ class Explorer:
     _relatives: dict[str, type[Model[Any]]] = field(init=False, factory=dict)
     _latest: tuple[str, LinkedTrace] = field(init=False, default=("", LinkedTrace()))
     _hunt: BackgroundSearch | None = field(init=False, default=None)
+    _opening: dict[str, str] | None = field(init=False, default=None)
     _examples: list[dict[str, str]] | None = field(init=False, default=None)
 
     def get_simulator(self, trace: LinkedTrace) -> Simulator:
@@ -355,10 +356,7 @@ class Explorer:
         link = str(request.get("run") or "")
         trace = self._latest[1] if link == self._latest[0] else decode_link(link)
         if not link:  # a link keeps the size with which it was made
-            size = choose_opening_size(
-                instantiate(self.cls, self.assignments), [*map(name_in, self.assignments)]
-            )
-            trace = LinkedTrace(constants={name: str(value) for name, value in size.items()})
+            trace = LinkedTrace(constants=self._choose_opening_constants())
         simulator = self.get_simulator(trace)
         execution = simulator.follow(trace.steps)
         if not execution.states:
@@ -366,6 +364,14 @@ class Explorer:
         last = len(execution.states) - 1
         at = request.get("at")
         return trace, simulator, execution, min(at, last) if type(at) is int and at >= 0 else last
+
+    def _choose_opening_constants(self) -> dict[str, str]:
+        if self._opening is None:
+            size = choose_opening_size(
+                instantiate(self.cls, self.assignments), [*map(name_in, self.assignments)]
+            )
+            self._opening = {name: str(value) for name, value in size.items()}
+        return self._opening
 
     def _lift(self, request: Mapping[str, Any]) -> tuple[LinkedTrace, Simulator, Execution, int]:
         """Like `_replay`, but lift a cluster's bounds: all, or else the crashes, if that keeps the trace's violations."""
@@ -461,6 +467,8 @@ class Explorer:
                 for action in declaration.actions
             ),
             "constants": constants,
+            "has_default_constants": not self.assignments
+            and trace.constants in ({}, self._choose_opening_constants()),
             "lifted": trace.lifted,
             "given": list(self.assignments),
             "whole_runs": [

@@ -244,7 +244,7 @@ def narrate(spec: str, model: Model[Any], states: Sequence[TraceState], at: int)
             if name != "max_in_flight"
         )
     ]
-    if not featured:
+    if not featured or len(states) == 1:
         return None
     taken = json.loads(json.dumps([state.taken for state in states[1 : max(map(len, featured))]]))
 

@@ -29,7 +29,7 @@ from checker.explorer.site_index import build_previews, start_page
 from checker.explorer.site_scripts import PAGE
 from checker.explorer.trace_conversion import load_featured
 from checker.lang.errors import CallError, QuorateError
-from checker.library.discovery import library
+from checker.library.discovery import library, suggest_spec
 
 MEDIA_TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
@@ -128,9 +128,8 @@ def _open_library_spec(spec: str | None) -> Explorer:
     for entry in library()[0]:
         if entry.id == spec:
             return Explorer(entry.id, entry.cls)
-    raise CallError(
-        "call/unknown-spec", f"the library has no spec `{spec}`", instead="Choose one on the start page."
-    )
+    advice = f"{suggest_spec(spec or '', library()[0])} The start page lists them all."
+    raise CallError("call/unknown-spec", f"The library has no spec `{spec}`.", instead=advice.strip())
 
 
 class LocalhostOnly:

@@ -16,9 +16,10 @@ from checker.explorer.simulator import Simulator, TraceState
 from checker.explorer.steps import DELIVER, offer_commands
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster
+from checker.lang.consistency import list_consistency_models
 from checker.lang.errors import counted
 from checker.lang.node_class import BaseNode
-from checker.lang.node_picture import describe_changes
+from checker.lang.node_picture import format_named, list_changed_fields
 from checker.lang.protocol import Reply, Send, SetTimer
 from checker.lang.system_cluster import TICK, TimedCluster
 from checker.lang.values import order
@@ -26,6 +27,8 @@ from checker.lang.world import Firing, Packet
 
 MAX_EVENTS = 200
 """Maximum number of events to try before giving up on showing that a cluster is blocked."""
+
+MAX_OPERATIONS = 4
 
 PARTITIONED = " The network is still partitioned."
 
@@ -51,7 +54,12 @@ def build_verdict(
     if violated := [each for each in violated if each["name"] != DEADLOCK]:
         more = f" (and {len(violated) - 1} more)" if len(violated) > 1 else ""
         title = f"Violated: {violated[0]['name'].replace('_', ' ')}{more}"
-        return _verdict("violated", title, first_sentence(violated[0]["doc"]))
+        doc = first_sentence(violated[0]["doc"])
+        if violated[0]["name"] in list_consistency_models(type(simulator.model)):
+            doc += f" {_list_operations(state)}"
+        waiting = find_waiting_nodes(simulator, states, isolated) if getattr(state, "down", ()) else None
+        blocked = _name_blocked(simulator, waiting or ())
+        return _verdict("violated", title, doc and f"Expected: {doc}") | {"blocked": blocked}
     safe = "No safety property is violated so far." + (PARTITIONED if isolated else "")
     if simulator.is_out_of_bounds(state) or not simulator.system.inside(state):
         return _verdict("bounded", "Beyond the model's bounds", safe)
@@ -111,6 +119,20 @@ def _verdict(status: str, title: str, text: str) -> dict[str, Any]:
     return {"status": status, "title": title, "text": text}
 
 
+def _list_operations(state: Any) -> str:
+    """List the last requests of a node class's clients, in the order in which they began, with their replies."""
+    texts = [
+        f"{each.node}: {format_named(each.request)} → {', '.join(sorted(map(format_named, each.replies))) or 'pending'}"
+        for each in state.operations[-MAX_OPERATIONS:]
+    ]
+    return f"Got {'…; ' if len(state.operations) > MAX_OPERATIONS else ''}{'; '.join(texts)}."
+
+
+def _name_blocked(simulator: Simulator, waiting: Collection[Any]) -> list[str]:
+    """Only a spec's `final` states tell a node that is blocked from one that just sends heartbeats."""
+    return [*map(show, sorted(waiting, key=order))] if simulator.system.declaration.final else []
+
+
 def _holds_up_time(
     simulator: Simulator, state: Any, isolated: Sequence[str], steps: Sequence[dict[str, Any]]
 ) -> bool:
@@ -125,8 +147,7 @@ def _holds_up_time(
 def _describe_standstill(
     simulator: Simulator, state: Any, waiting: Collection[Any], isolated: Sequence[str], safe: str
 ) -> dict[str, Any]:
-    """Only a spec's `final` states tell a node that is blocked from one that just sends heartbeats."""
-    blocked = [*map(show, sorted(waiting, key=order))] if simulator.system.declaration.final else []
+    blocked = _name_blocked(simulator, waiting)
     names = f"{' and '.join(blocked)} {'is' if len(blocked) == 1 else 'are'} blocked. " if blocked else ""
     if state.down:
         down = " and ".join(map(show, sorted(state.down, key=order)))
@@ -141,8 +162,8 @@ def _describe_standstill(
 def find_waiting_nodes(
     simulator: Simulator, states: Sequence[TraceState], isolated: Sequence[str] = ()
 ) -> set[Any] | None:
-    """If nothing but a restart, a fault or a healed partition can ever change a running node, return the nodes that go
-    on sending to one that they cannot reach.
+    """If nothing but a restart, a fault or a healed partition can ever change a running node, return the nodes whose
+    timers go on sending to one that they cannot reach.
 
     Such a cluster is no deadlock, because it may keep sending messages. This tries every event that could
     follow, until one changes a node. It returns None then, if that cannot be decided, and for a cluster that has nothing
@@ -183,13 +204,13 @@ def find_waiting_nodes(
         ):
             return None
         sent = [Packet(node, each.to, each.message) for each in effects if isinstance(each, Send)]
-        if any(packet.to in world.down or crosses(packet, isolated) for packet in sent):
-            waiting.add(node)
         timers = [Firing(node, each.timer) for each in effects if isinstance(each, SetTimer)]
+        if event in timers and any(packet.to in world.down or crosses(packet, isolated) for packet in sent):
+            waiting.add(node)
         events.extend(each for each in (*sent, *timers) if each not in events)
     return waiting
 
 
 def _is_same_node(before: Any, after: Any) -> bool:
     """Setting a timer again changes its countdown, which is no progress."""
-    return not describe_changes(before, after) if isinstance(before, BaseNode) else bool(before == after)
+    return not list_changed_fields(before, after) if isinstance(before, BaseNode) else bool(before == after)

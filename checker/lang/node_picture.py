@@ -14,9 +14,9 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from enum import EnumType
-from itertools import accumulate
+from itertools import accumulate, cycle
 from types import NoneType
-from typing import Any, Literal, NamedTuple, TypeVar, get_args, get_origin
+from typing import Any, Literal, NamedTuple, get_args, get_origin
 
 from checker.lang.bounds import Between, MaxLen, NamesRequest
 from checker.lang.hints import field_hints, members, memoize, strip_annotated
@@ -67,11 +67,16 @@ def draw_nodes(world: Any) -> Picture:
     return [*roles, *logs[:1], fields, *_draw_tables(nodes, headings), *logs[1:]]
 
 
-def describe_changes(before: BaseNode, after: BaseNode) -> str:
-    """Return a sentence that names the fields which a step has changed; empty if there is none."""
+def list_changed_fields(before: BaseNode, after: BaseNode) -> list[str]:
+    """Return the fields that a step has changed, apart from the countdowns of timers."""
     layout = _lay_out(type(after))
     names = filter(None, (layout.role, *layout.logs, *layout.tables, *layout.others))
-    changed = [name for name in names if getattr(before, name) != getattr(after, name)]
+    return [name for name in names if getattr(before, name) != getattr(after, name)]
+
+
+def describe_changes(before: BaseNode, after: BaseNode) -> str:
+    """Return a sentence that names the fields which a step has changed; empty if there is none."""
+    layout, changed = _lay_out(type(after)), list_changed_fields(before, after)
     # That a field was cleared says the least.
     changed.sort(key=lambda name: _is_empty(getattr(after, name)))
     parts = [_describe_change(name, getattr(before, name), getattr(after, name), layout) for name in changed]
@@ -84,7 +89,7 @@ def describe_changes(before: BaseNode, after: BaseNode) -> str:
 def _describe_change(name: str, old: Any, new: Any, layout: _Layout) -> str:
     """A value that is too long to quote is left to the picture, which marks it."""
     words, hint = _format_name(name), layout.hints[name]
-    if _is_empty(new):
+    if _is_empty(new) and old is not None:
         return f"clears {words}"
     if name in layout.logs:
         if new[: len(old)] != old:
@@ -94,7 +99,7 @@ def _describe_change(name: str, old: Any, new: Any, layout: _Layout) -> str:
         return f"appends “{added}” to {words}" if is_quoted else f"appends to {words}"
     if name in layout.tallies and len(new - old) == 1 and old <= new:
         return f"adds {format_named(*(new - old))} to {words}"
-    if isinstance(new, _MAPS):
+    if isinstance(new, _MAPS) and isinstance(old, _MAPS):
         keys = [key for key in new if key not in old or old[key] != new[key]]
         if len(keys) != 1 or not all(key in new for key in old):
             return f"changes {words}"
@@ -133,6 +138,13 @@ def _get_class(hint: Any) -> Any:
 
 def _get_arguments(hint: Any) -> tuple[Any, ...]:
     return get_args(strip_annotated(hint)) or (None,)
+
+
+def _without_none(hint: Any) -> Any:
+    options = (
+        [] if hint is None else [each for each in members(strip_annotated(hint)) if each is not NoneType]
+    )
+    return options[0] if len(options) == 1 else hint
 
 
 def _get_marks(hint: Any) -> tuple[Any, ...]:
@@ -230,10 +242,12 @@ def _draw_tables(nodes: Mapping[NodeId, BaseNode], headings: Mapping[NodeId, Cel
             me: getattr(node, name) for me, node in nodes.items() if name in _lay_out(type(node)).tables
         }
         keys = sorted({key for table in tables.values() for key in table}, key=order)[-MAX_COLUMNS:]
-        rows: dict[Cell, list[Cell | None]] = {
-            headings[me]: [Cell(_format_item(table[key], None)) if key in table else None for key in keys]
-            for me, table in tables.items()
-        }
+        rows: dict[Cell, list[Cell | None]] = {}
+        for me, table in tables.items():
+            item = _get_arguments(_lay_out(type(nodes[me])).hints[name])[-1]
+            rows[headings[me]] = [
+                Cell(_format_item(table[key], item)) if key in table else None for key in keys
+            ]
         if keys and len(rows) == 1:  # a single row would be too wide
             ((heading, cells),) = rows.items()
             column = f"{_format_name(name)} of {heading.value}"
@@ -284,26 +298,30 @@ def format_named(value: Any) -> str:
 
 
 def _format_item(value: Any, hint: Any) -> str:
-    """A record omits its class, unless the type has other records or it has no field but an id."""
+    """A record omits its class only where its type has no other, and if it has a field besides an id."""
+    hint = _without_none(hint)
     if hasattr(value, "shown_as"):
         return format_value(value)
     if is_record_class(python_class(type(value))):
         fields = _list_fields(value)
-        options = () if hint is None else members(strip_annotated(hint))
-        has_rivals = isinstance(hint, TypeVar) or sum(map(is_record_class, options)) > 1
         is_bare = all(NamesRequest() in _get_marks(field[2]) for field in fields)
-        return format_named(value) if has_rivals or is_bare else _format_fields(fields)
+        return (
+            format_named(value)
+            if is_bare or _get_class(hint) is not python_class(type(value))
+            else _format_fields(fields)
+        )
     if isinstance(value, _MAPS):
-        item = _get_arguments(hint)[-1]
+        key_hint, *_, item = _get_arguments(hint) * 2
         keys = sorted((key for key in value if value[key] is not ABSENT), key=order)
         return (
-            " ".join(f"{_format_part(key, None)}:{_format_part(value[key], item)}" for key in keys) or "empty"
+            " ".join(f"{_format_part(key, key_hint)}:{_format_part(value[key], item)}" for key in keys)
+            or "empty"
         )
     if isinstance(value, Bag | set | frozenset):
         value = sorted(value.elements() if isinstance(value, Bag) else value, key=order)
     if isinstance(value, tuple | list):
-        item = _get_arguments(hint)[0]
-        return ", ".join(_format_part(each, item) for each in value) or "empty"
+        hints = cycle(each for each in _get_arguments(hint) if each is not ...)
+        return ", ".join(map(_format_part, value, hints)) or "empty"
     return format_value(value)
 
 

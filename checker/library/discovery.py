@@ -183,12 +183,12 @@ def _find_by_importing(spec: str) -> type[Model[Any]]:
         "call/unknown-spec",
         f"there is no spec `{spec}` in the library",
         why="A spec is an id that `quorate list` shows, or path/to/file.py[:ClassName].",
-        instead=_suggest_spec(spec, entries),
+        instead=suggest_spec(spec, entries),
         at=on_command_line(spec),
     )
 
 
-def _suggest_spec(name: str, entries: list[Entry]) -> str:
+def suggest_spec(name: str, entries: list[Entry]) -> str:
     """Suggest the id that `name` may misspell, and the reference implementation on its subject."""
     ids = {entry.id for entry in entries}
     if f"reference-{name}" in ids:

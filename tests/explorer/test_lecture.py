@@ -85,6 +85,27 @@ def test_faults_that_are_pressed_at_once_all_happen(page, serve):
     assert page.locator("#faults [aria-pressed=true]").all_inner_texts() == ["n1", "n2", "n2", "n3"]
 
 
+def test_a_loss_survives_a_crash_that_is_pressed_at_once(page, serve):
+    page.goto(serve("reference-two-phase-commit"))
+    page.click("[data-key=request]")
+    wait_for_step(page, 1)
+    page.evaluate(
+        """() => ["^='lose '", "='crash n1'"].forEach((key) => document.querySelector(`[data-key${key}]`).click())"""
+    )
+    wait_for_step(page, 2)
+    assert page.locator("[data-key^='lose ']").count() == 1
+
+
+def test_play_waits_for_a_pending_crash(page, serve):
+    page.goto(serve("reference-raft"))
+    wait_for_step(page, 0)
+    page.evaluate(
+        """() => ["[data-key='crash n1']", "#play"].forEach((key) => document.querySelector(key).click())"""
+    )
+    wait_for_step(page, 2)
+    assert page.locator(".node.crashed .name").all_inner_texts() == ["✖ n1"]
+
+
 @pytest.mark.parametrize("spec", [reference.spec for reference in list_references()])
 def test_five_nodes_fit_with_controls_open(page, serve, spec):
     explorer = make_explorer(spec, "nodes=5")

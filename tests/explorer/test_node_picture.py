@@ -161,3 +161,37 @@ def test_no_arrow_of_the_chart_touches_the_dot_of_another_step(chromium, tmp_pat
     page.locator(".arrows .shaft").first.wait_for(state="attached")
     assert 5 < page.evaluate(NEAREST_DOT) < 30
     page.close()
+
+
+UNIONS = """
+from dataclasses import dataclass
+from quorate import BaseNode, System, frozen, on_timer
+
+@dataclass(frozen=True)
+class Put:
+    key: str
+
+@dataclass(frozen=True)
+class Delete:
+    key: str
+
+class Store(BaseNode):
+    last: tuple[int, Put | Delete] = (0, Put("a"))
+    counts: dict[int, int] | None = None
+
+    def start(self) -> None:
+        self.set_timer("wake")
+
+    @on_timer
+    def wake(self) -> None:
+        self.last, self.counts = (0, Delete("a")), {1: 1}
+
+@frozen
+class Stores(System[Store]): ...
+"""
+
+
+def test_a_record_keeps_its_class_wherever_another_could_be(tmp_path):
+    (tmp_path / "stores.py").write_text(UNIONS)
+    caption = play(make_explorer(str(tmp_path / "stores.py")), 1)[-1]["scene"]["caption"]
+    assert caption.endswith("It sets last to (0, Delete a) and sets counts to 1:1.")

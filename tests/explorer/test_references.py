@@ -106,7 +106,9 @@ def test_a_variant_has_a_counterexample_to_watch_beside_its_reference(spec):
     comparison = explorer.beside({"run": view["run"], "at": view["at"], "other": view["about"]["correct"]})
     divergence = comparison["divergence"]
     assert not any(light["state"] == "violated" for light in comparison["lights"])
-    if "-claims-" not in spec:  # such a variant has only another property
+    if "-claims-" in spec:  # such a variant has only another property
+        assert (divergence, comparison["unclaimed"] != []) == (None, True)
+    else:
         assert any(comparison["constants"]) or divergence["method"], divergence
 
 
@@ -119,6 +121,23 @@ def test_participants_are_blocked_only_while_the_coordinator_is_out_of_reach():
     assert "blocked" not in explorer.crash({"run": crashed["run"], "node": "n1"})["verdict"]
     isolated = play(explorer, explorer.partition({"run": voted["run"], "nodes": ["n3"]}), 2)
     assert "blocked" not in isolated["verdict"]  # the coordinator can still give up
+
+
+def test_a_node_that_only_answers_a_crashed_one_is_not_blocked():
+    explorer = make_explorer("reference-two-phase-commit")
+    view = explorer.look({})
+    abort = [("n1", "give_up"), ("n3", "Decision"), ("n3", "Prepare")]
+    for node, label in [("n1", "request"), ("n2", "Prepare"), *abort, ("n1", "request"), *abort]:
+        steps = [step for step in possible(view) if label in step["label"] and node in str(step["do"])]
+        view = explorer.look({"run": view["run"], "take": steps[0]["do"]})
+    crash = next(step for step in view["steps"]["cards"]["n2"] if step["label"] == "crashes")
+    verdict = explorer.look({"run": view["run"], "take": crash["do"]})["verdict"]
+    assert (verdict["title"], verdict["blocked"]) == ("No progress", [])
+
+
+def test_a_violated_consistency_model_lists_the_requests_and_their_replies():
+    view = make_explorer("reference-sequential-store-claims-linearizable").look({"trace": "counterexample"})
+    assert "n1: Get b → Value value 0" in view["verdict"]["text"]
 
 
 def test_a_partition_that_max_delay_forbids_says_so():

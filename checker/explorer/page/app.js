@@ -23,20 +23,16 @@ let aim = null; // the step that repeated key presses are heading for while a re
 let revealed = null; // the trace whose decisive step is revealed; hidden by default because exercises ask for it
 let other = ""; // the name of the model that plays beside this one
 let comparison = null; // the trace as that model plays it
-let hasChosenConstants = false; // a stored counterexample has constants of its own
-let pending = Promise.resolve(); // settles once the faults that were pressed so far have happened
+let pending = Promise.resolve(); // settles once the steps and faults that were pressed so far have happened
 
 const mayRun = isLive && !isExercise && !isEmbedded;
 const player = createPlayer({ here, last: () => view.chart.rows.length - 1, go, advance, canRun: () => mayRun && view.verdict.status !== "violated", wantsCounterexample, playCounterexample });
 
 const act = {
-  take: (step) => change("look", { take: step }),
-  lose: (packet) => change("lose", { packet }),
+  take: (step) => enqueue(() => change("look", { take: step })),
+  lose: (packet) => enqueue(() => change("lose", { packet })),
   begin: (step) => change("look", { take: step, anew: true }),
-  choose(constants) {
-    hasChosenConstants = true;
-    change("choose", { constants });
-  },
+  choose: (constants) => change("choose", { constants }),
   crash: (node) => injectFault("crash", () => ({ node })),
   partition: (regroup) => injectFault("partition", () => ({ nodes: regroup(view.scene.isolated) })),
   request: () => injectFault("request", () => ({})),
@@ -63,7 +59,9 @@ const act = {
       if (answer.found && answer.steps.length) {
         const at = view.at;
         const longer = await ask("append", { run: view.run, at, steps: answer.steps });
-        show(await ask("look", { run: longer.run, at }), true);
+        const next = await ask("look", { run: longer.run, at });
+        if (here !== turn) return;
+        show(next, true);
       } else draw();
       announce(answer.said);
     } catch (error) {
@@ -104,9 +102,14 @@ async function change(question, data, shouldRun = false) {
   }
 }
 
-// A fault applies to the state that the previous one leaves. A cluster that was running, or had run to a stop, goes on after it.
+// A step or a fault applies to the state that the previous one leaves.
+function enqueue(run) {
+  pending = pending.then(run);
+}
+
+// A cluster that was running, or had run to a stop, goes on after a fault.
 function injectFault(question, describe) {
-  pending = pending.then(() => change(question, describe(), player.isRunning() || Boolean(view.stopped)));
+  enqueue(() => change(question, describe(), player.isRunning() || Boolean(view.stopped)));
 }
 
 // Free play injects no faults, so it would rarely show what is wrong with a broken variant.
@@ -115,16 +118,21 @@ function wantsCounterexample() {
 }
 
 async function playCounterexample() {
+  await pending;
   if (asked.hunting) return;
-  const story = !view.about.given.length && !hasChosenConstants && view.stories[0];
-  if (story) await change("look", { run: story.run, at: 0 });
-  else await act.hunt();
+  if (!wantsCounterexample()) return player.toggle();
+  const story = view.about.has_default_constants && view.stories[0]; // it has constants of its own
+  const done = story ? change("look", { run: story.run, at: 0 }) : act.hunt();
+  const request = turn;
+  await done;
+  if (request !== turn) return;
   if (view.chart.rows.length === 1) return showTools();
   setDrawer(false);
   player.toggle();
 }
 
 async function advance() {
+  await pending;
   const request = ++turn;
   const isFirst = view.chart.rows.length === 1;
   const next = await tryAsk("advance", { run: view.run, at: view.at, seed: Math.floor(Math.random() * 2 ** 31) });
@@ -430,10 +438,11 @@ async function open() {
     forget();
     aim = comparison = null; // the editor may have changed the protocol
     if (isFirst) setDrawer(next.chart.rows.length === 1 && opening.drawer);
-    if (isFirst && !isExercise) other = given.get("beside") || (query.get("compare") === "1" && next.about.correct) || "";
+    if ((isFirst || given.has("beside")) && !isExercise) other = given.get("beside") || (query.get("compare") === "1" && next.about.correct) || "";
     show(next, false);
   } catch (error) {
     if (!view && (featured || linked.run)) await ask("look", {}).then((next) => show(next, true), () => {});
+    if (!view) fill("caption");
     showError(error);
   }
 }

@@ -1,6 +1,6 @@
 // Draws the stage: one protocol with its nodes and its picture, or two protocols side by side.
 import { drawCluster, drawFields, drawRoster } from "./cluster.js";
-import { h, prose } from "./dom.js";
+import { h, prose, words } from "./dom.js";
 import { drawListing } from "./listing.js";
 import { drawPicture } from "./pictures.js";
 
@@ -36,7 +36,7 @@ export function drawComparison(view, name, comparison, otherName, motion) {
   const hasDiverged = divergence !== null && view.at >= divergence.step;
   const hasStopped = view.at >= frames.length;
   const frame = frames[Math.min(view.at, frames.length - 1)];
-  const stopped = hasStopped && { status: "stopped", title: "", text: parted.step ? `Step ${parted.step} cannot happen here.` : "It cannot start in this state." };
+  const stopped = hasStopped && { status: "stopped", title: "", text: parted.step ? `Step ${parted.step} cannot happen here.` : "With its own constants, it cannot take this trace: the first step is already impossible." };
   const side = (index, title, isBroken, shown, verdict, speed) =>
     h(
       "section",
@@ -47,12 +47,13 @@ export function drawComparison(view, name, comparison, otherName, motion) {
       h("p", { class: "strip " + verdict.status }, verdictParts(verdict.status === "violated" ? { ...verdict, text: "" } : verdict)),
     );
   const note = !hasDiverged ? (divergence ? "In step: both are in the same state." : "In step: they never diverge on this trace.") : view.at === divergence.step ? "They diverge at this step." : `They diverged at step ${divergence.step}.`;
+  const unclaimed = comparison.unclaimed.length > 0 && ` The protocol on the right does not claim: ${comparison.unclaimed.map(words).join(", ")}.`;
   return h(
     "div",
     { class: "pair-of-sides" + (divergence?.step === view.at ? " diverging" : "") },
     side(0, name, view.about.broken, view, view.verdict, motion),
     side(1, otherName, comparison.broken, frame, stopped || frame.verdict, hasStopped ? 0 : motion),
-    h("p", { class: "divergence" }, note),
+    h("p", { class: "divergence" }, note, unclaimed),
   );
 }
 

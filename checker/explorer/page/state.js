@@ -7,8 +7,8 @@ export function stateParts(view, act) {
   const { cards, shared } = view.state;
   const { messages, others } = view.steps;
   return [
-    cards.length > 0 && h("div", { class: "cards" }, cards.map((card) => cardOf(card, view.steps.cards[card.name] || [], act))),
     networkOf(view, messages, act),
+    cards.length > 0 && h("div", { class: "cards" }, cards.map((card) => cardOf(card, view.steps.cards[card.name] || [], act))),
     shared.length > 0 && h("div", { class: "shared panel" }, h("h2", {}, cards.length ? "The rest of the state" : "State"), fieldsOf(shared)),
     othersOf(view, others, cards, act),
   ];

@@ -1,5 +1,5 @@
 // Tools for the current state: search for a violation, compare with another model, list the disabled steps.
-import { h, words } from "./dom.js";
+import { h, prose, words } from "./dom.js";
 import { ask } from "./source.js";
 
 const FOUND = { hunting: false, answer: null, progress: "", relatives: null, forbidden: null };
@@ -26,7 +26,7 @@ function huntPart(act) {
     { class: "panel tool live hunt", "data-group": "hunt" },
     h("button", { type: "button", class: "main", "data-key": "hunt", onclick: hunting ? act.endHunt : act.hunt }, hunting ? "Stop the search" : "Can it still go wrong from here?"),
     hunting && h("p", { class: "faint" }, progress || "Starting the search. A large protocol is compiled first, which takes a while the first time."),
-    answer && h("div", { class: "answer " + (answer.found ? "bad" : "") }, h("p", {}, answer.said), answer.found && h("p", {}, "The steps were added to the trace. Press Play to see them."), answer.more.length > 0 && h("details", {}, h("summary", {}, answer.found ? "Deciding conditions" : "bounds"), h("pre", {}, answer.more.join("\n")))),
+    answer && h("div", { class: "answer " + (answer.found ? "bad" : "") }, h("p", {}, prose(answer.said)), answer.found && h("p", {}, "The steps were added to the trace. Press Play to see them."), answer.more.length > 0 && h("details", {}, h("summary", {}, answer.found ? "Deciding conditions" : "bounds"), h("pre", {}, answer.more.join("\n")))),
   );
 }
 
