@@ -189,6 +189,7 @@ def sources() -> Iterator[tuple[str, bytes]]:
     omitted = [root / "checker" / package for package in OMITTED_PACKAGES]
     files = [file for file in (root / "checker").rglob("*.py") if not any(map(file.is_relative_to, omitted))]
     files += (root / "checker" / "lang").glob("*.toml")
+    files.append(root / "specs" / "models.toml")  # it names the references, which an unknown id suggests
     files += [*(root / "specs").rglob("*.py"), *(root / "specs" / "runs").rglob("*" + SUFFIX)]
     stand_in_folder = Path(stand_ins.__file__).parent
     for file in files:

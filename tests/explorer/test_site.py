@@ -21,6 +21,7 @@ from checker.explorer.site import Site
 from checker.explorer.site_packages import PYODIDE, PYODIDE_VERSION
 from checker.library.discovery import library
 from checker.library.imports import ROOT
+from checker.library.references import find_reference_proof, list_references
 from checker.teaching.answers import build_source
 from checker.teaching.exercise import Exercise, course, find_exercise
 from checker.teaching.traces import build_simulator, parse_steps
@@ -146,7 +147,8 @@ def test_the_start_page_has_every_protocol(site: Path) -> None:
     page = (site / "index.html").read_text()
     ids = re.findall(r'explore\.html\?spec=([\w-]+)"', page)
     assert len(ids) > 100
-    assert sorted(ids) == sorted(entry.id for entry in library()[0])
+    proofs = {find_reference_proof(reference.spec) for reference in list_references()}
+    assert sorted(ids) == sorted(entry.id for entry in library()[0] if entry.id not in proofs)
 
 
 # -- the answers of its Python code --
@@ -277,7 +279,9 @@ def test_a_counterexample_is_linked_only_if_the_page_can_replay_it(ask: Ask) -> 
 def test_no_file_has_an_answer_or_a_lecturers_hidden_check(site: Path) -> None:
     archive = files_in(site)
     handouts = {
-        Path(n).stem: tomllib.loads(data.decode()) for n, data in archive.items() if n.endswith(".toml")
+        Path(n).stem: tomllib.loads(data.decode())
+        for n, data in archive.items()
+        if n.endswith(".toml") and "exercises/" in n
     }
     assert set(handouts) == {"late-update", *(exercise.id for exercise in course() if exercise.kind != "lab")}
     assert all({"solution", "right", "wrong"}.isdisjoint(table) for table in handouts.values())

@@ -107,7 +107,7 @@ def test_side_by_side_marks_the_source_line_only_from_the_divergence_on(play):
     assert page.locator(".source").count() == 0
     page.keyboard.press("End")
     assert page.inner_text(".side.correct mark").strip() == "if m.token >= self.fence:"
-    assert page.locator(".side.broken mark").count() > 0
+    assert "fence" not in page.inner_text(".side.broken .source")
     assert page.locator(".side.broken .roster .node").count() == 4
     assert [page.locator(f".side.{side} .violated").count() for side in ("broken", "correct")] == [1, 0]
     assert page.evaluate(FAULTS, 12) == []

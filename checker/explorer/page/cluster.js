@@ -169,7 +169,7 @@ function fit(element, reducers, scales = [1.25, 1.12, 1]) {
   }
   for (const row of rows.filter(wraps)) row.classList.add("tight");
   for (const reduce of reducers) while (overflows() && reduce());
-  for (const factor of [0.9, 0.8, 0.7]) if (overflows()) element.style.fontSize = `${factor * scales.at(-1)}em`;
+  for (const factor of [0.9, 0.8, 0.7]) if (overflows()) element.style.fontSize = `max(11px, ${factor * scales.at(-1)}em)`;
 }
 
 // Hide one field of the highest list: the last one that the step has not changed, if there is one.
