@@ -87,12 +87,13 @@ def _correct(declaration: Declaration) -> Declaration | None:
 
 def _pair_nodes(variant: type[Any], base: type[Any]) -> dict[type[Any], type[Any]]:
     """Map each node class that a variant replaces to that of its base; return nothing if their fields differ."""
-    pairs = {
-        new.state: old.state
-        for new in parts_of(variant)
-        for old in parts_of(base)
-        if new.state is not old.state and issubclass(new.state, old.state)
-    }
+    originals = {part.state for part in parts_of(base)}
+    pairs = {}
+    for part in parts_of(variant):
+        # One role may subclass another, so only the nearest class counts. For an unchanged role, that is its own.
+        nearest = next((cls for cls in part.state.__mro__ if cls in originals), part.state)
+        if nearest is not part.state:
+            pairs[part.state] = nearest
     return pairs if all(field_names(new) == field_names(old) for new, old in pairs.items()) else {}
 
 

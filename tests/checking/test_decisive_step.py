@@ -2,6 +2,8 @@
 
 from typing import Annotated
 
+from quorate import Role, System, SystemState, on_timer
+
 from checker.api import check_model as check
 from checker.lang import Between, Model, Service, Shared, action, always, evolve, frozen, initial, process
 from checker.result.trace import Decisive
@@ -150,6 +152,65 @@ def test_a_variant_with_its_own_node_class_has_a_decisive_step() -> None:
     assert trace is not None
     assert trace.decisive is not None
     assert (trace.decisive.step, trace.decisive.protocol) == (2, "reference-raft")
+
+
+class Worker(Role, count=1):
+    done: int = 0
+
+    def start(self) -> None:
+        self.set_timer("work")
+
+    @on_timer
+    def work(self) -> None:
+        self.done = 1
+
+
+class Boss(Worker, count=1):
+    def work(self) -> None:
+        self.done = 2
+
+
+class Guard(Role):
+    is_open: bool = False
+
+    def start(self) -> None:
+        self.set_timer("patrol")
+
+    @on_timer
+    def patrol(self) -> None:
+        self.is_open = False
+
+
+class CarelessGuard(Guard):
+    def patrol(self) -> None:
+        self.is_open = True
+
+
+@frozen
+class Office(System[Guard | Worker | Boss]):
+    """One role subclasses another."""
+
+    @always
+    def stays_locked(self, before: SystemState[Guard | Worker], after: SystemState[Guard | Worker]) -> bool:
+        """The boss does not finish once the door is open, so a counterexample ends with a correct step."""
+        return not (
+            any(isinstance(node, Guard) and node.is_open for node in before.nodes.values())
+            and any(isinstance(node, Boss) and node.done == 0 for node in before.nodes.values())
+            and any(isinstance(node, Boss) and node.done == 2 for node in after.nodes.values())
+        )
+
+
+@frozen
+class OpenOffice(Office, System[CarelessGuard | Worker | Boss]):
+    """Broken: the guard opens the door."""
+
+
+def test_a_role_that_subclasses_another_is_not_blamed_for_a_correct_step() -> None:
+    trace = check(OpenOffice(), properties=["stays_locked"], engine="python")["stays_locked"].trace
+    assert trace is not None
+    assert trace.decisive == Decisive(
+        1, "office", "in the base spec office, nodes[n1].is_open is False, not True"
+    )
 
 
 class Tally(Service):
