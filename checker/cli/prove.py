@@ -1,5 +1,7 @@
 """`quorate prove`: proves the properties of a model with an SMT solver, for behaviours of any length."""
 
+from contextlib import suppress
+from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -75,6 +77,12 @@ if TYPE_CHECKING:
     help="Prove the properties for any number of nodes, values and so on, and not only for the sizes that the constants "
     "give.",
 )
+@click.option(
+    "--no-cache",
+    is_flag=True,
+    envvar="QUORATE_NO_CACHE",
+    help="Ask the solver again, even what it has answered in an earlier proof of SPEC. --recheck does so too.",
+)
 @options.deadlock
 @options.strict
 @options.strict_bounds
@@ -99,6 +107,7 @@ def command(
     emit: str | None,
     recheck: bool,
     any_size: bool,
+    no_cache: bool,
     deadlock: bool,
     strict: bool,
     strict_bounds: bool,
@@ -140,7 +149,15 @@ def command(
 
     from checker.api import prove_model
     from checker.checking.accepted import apply_acceptance
+    from checker.engine.native.cache import folder
+    from checker.engine.search.behaviour import collecting_young_objects
+    from checker.proofs.solvers.stored_answers import storing_answers
 
+    ctx.with_resource(collecting_young_objects())  # also while the report is written
+    if not (no_cache or recheck):
+        with suppress(OSError):  # there may be no home folder
+            name = f"proof-{sha256(spec.encode(errors='surrogateescape')).hexdigest()[:24]}"
+            ctx.with_resource(storing_answers(folder() / "verdicts" / name))
     with watching_proof() as watch:
         result: Result = prove_model(
             model,

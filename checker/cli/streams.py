@@ -167,6 +167,7 @@ def tuning_collector() -> Iterator[None]:
 def skip_collection_at_exit() -> None:
     """Leave the garbage of a command to the OS. Collecting millions of formulas or states would take seconds."""
     if process:
+        gc.freeze()
         atexit.register(gc.freeze)
 
 

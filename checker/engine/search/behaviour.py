@@ -33,6 +33,17 @@ def gc_paused() -> Iterator[None]:
             gc.enable()
 
 
+@contextmanager
+def collecting_young_objects() -> Iterator[None]:
+    """Let the garbage collector visit each object only once, for work that keeps millions of them to its end."""
+    thresholds = gc.get_threshold()
+    gc.set_threshold(max(thresholds[0], 200_000), 1 << 30, 1 << 30)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
+
+
 class TraceBuilder:
     """Reconstructs the traces that lead to stored states. Initial states have a negative entry in `parents`."""
 

@@ -15,7 +15,8 @@ from checker.proofs.first_order.efforts import ClaimProof, Effort, schedule_atte
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.smtlib import ASSUMED
 from checker.proofs.session import Session
-from checker.proofs.solvers.z3_first_order import FirstOrderQuery
+from checker.proofs.solvers.stored_answers import compute_key, stored_answers
+from checker.proofs.solvers.z3_first_order import FirstOrderAnswer, FirstOrderQuery
 
 MAX_IN_FLIGHT = 3
 """Maximum number of queries in flight: one more than two cores can run, because answers are consumed in order."""
@@ -53,13 +54,13 @@ def prove_each(
                 search.finish_attempt(running[0])
                 running.popleft()
                 for needless in [attempt for attempt in running if attempt.search.outcome is not None]:
-                    needless.query.close()
+                    needless.close()
                     running.remove(needless)
             else:
                 return
     finally:
         for attempt in running:
-            attempt.query.close()
+            attempt.close()
 
 
 def _next_search(searches: deque[_Search], unstarted: Iterator[_Search]) -> _Search | None:
@@ -72,11 +73,16 @@ def _next_search(searches: deque[_Search], unstarted: Iterator[_Search]) -> _Sea
 
 @frozen(eq=False)
 class _Attempt:
-    """A query in flight."""
+    """A query in flight, or the answer that it had in an earlier proof. `digest` is its key among the stored answers."""
 
     search: _Search
     key: Key
-    query: FirstOrderQuery
+    digest: str
+    query: FirstOrderQuery | FirstOrderAnswer
+
+    def close(self) -> None:
+        if isinstance(self.query, FirstOrderQuery):
+            self.query.close()
 
 
 class _Search:
@@ -133,22 +139,29 @@ class _Search:
             return []
         session.queries += 1
         self._started += 1
+        seed, model_based, digest = session.seed + effort.seed, effort.encoding != "triggers", ""
+        if (stored := stored_answers.get()) is not None:
+            digest = compute_key(self._texts[key], condition.names, effort.steps, seed, model_based)
+            if digest in stored.earlier:
+                return [_Attempt(self, key, digest, stored.earlier[digest])]
         query = FirstOrderQuery(
             self._texts[key],
             condition.names,
             steps=effort.steps,
-            seed=session.seed + effort.seed,
-            model_based=effort.encoding != "triggers",
+            seed=seed,
+            model_based=model_based,
             memory_mb=session.memory_mb,
             timeout_s=session.seconds_left(session.query_timeout_s),
             stopped=session.stopped,
             pool=session.contexts,
         )
-        return [_Attempt(self, key, query)]
+        return [_Attempt(self, key, digest, query)]
 
     def finish_attempt(self, attempt: _Attempt) -> None:
         """Wait for the answer to this claim's oldest attempt in flight, and record it."""
-        answer = attempt.query.answer()
+        answer = attempt.query.answer() if isinstance(attempt.query, FirstOrderQuery) else attempt.query
+        if (stored := stored_answers.get()) is not None and answer.is_reproducible:
+            stored.current[attempt.digest] = answer
         self._finished += 1
         self._seconds += answer.seconds
         self._reason = answer.reason or NO_PROOF

@@ -24,12 +24,16 @@ _REASONS = {
 
 @frozen
 class FirstOrderAnswer:
-    """Z3's answer to a first-order query. For "unsat", `core` names the assumptions in the unsat core."""
+    """Z3's answer to a first-order query. For "unsat", `core` names the assumptions in the unsat core.
+
+    It `is_reproducible` unless time, memory or the user has ended the query.
+    """
 
     status: Status
     seconds: float
     reason: str = ""
     core: frozenset[str] = frozenset()
+    is_reproducible: bool = True
 
 
 class ContextPool:
@@ -99,13 +103,14 @@ class FirstOrderQuery:
                 core = frozenset(self._terms[term] for term in terms)
                 return FirstOrderAnswer("sat" if code > 0 else "unsat", seconds, core=core)
             message = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
-            message = _REASONS.get(message, message)
-            return FirstOrderAnswer("unknown", seconds, reason or f"Z3 gave up: {message}")
+            why = reason or f"Z3 gave up: {_REASONS.get(message, message)}"
+            return FirstOrderAnswer(
+                "unknown", seconds, why, is_reproducible=not reason and message in _REASONS
+            )
         except Z3Error as error:
             self._is_reusable = False
-            return FirstOrderAnswer(
-                "unknown", self._watch.seconds, self._watch.reason_to_stop() or f"Z3 gave up: {error}"
-            )
+            why = self._watch.reason_to_stop() or f"Z3 gave up: {error}"
+            return FirstOrderAnswer("unknown", self._watch.seconds, why, is_reproducible=False)
         finally:
             if not self._thread.running:  # it can still be running after a second Ctrl-C
                 self.close()
