@@ -290,10 +290,7 @@ def claims_of(
             claims.unsupported.update(without)
             for transition in (*program.initial, *program.actions):
                 subject = transition.name
-                if transition.state is None:
-                    model.steps(transition, None)
-                else:
-                    claims.steps(transition.name)  # kept for the proof
+                claims.steps(transition.name)  # kept for the proof
     except Unsupported as outside:
         raise outside.to_spec_error(step_titles(declaration).get(subject, subject)) from outside
     return claims, free

@@ -16,6 +16,7 @@ from checker.checking.python_search import search_by_python
 from checker.checking.refinement_bounds import warn_of_unmatched_steps
 from checker.checking.selection import only_safety, select
 from checker.checking.task import Task
+from checker.engine.search.behaviour import collecting_young_objects
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
@@ -24,6 +25,7 @@ from checker.engine.temporal.refinement.step_property import prepare_refinements
 from checker.frontend.declared import Declaration
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model
 from checker.lang.node_handlers import parts_of
 from checker.proofs.any_size import proof_for_any_size
@@ -60,6 +62,7 @@ class ProofOptions:
     recheck: bool
 
 
+@collecting_young_objects()
 def run_proof(
     model: Model[Any], options: ProofOptions, session: Session, warnings: Sequence[Diagnostic]
 ) -> Result:
@@ -67,11 +70,18 @@ def run_proof(
     declaration, any_size = require_lowered(model, "A proof"), options.any_size
     lints = lint_warnings(declaration)
     _reject_order_dependence(declaration)
-    if not (any_size and isinstance(model, Cluster)):
+    if not isinstance(model, Cluster):
         _widen_guessed_types(declaration, session, any_size=any_size)
     request, notes = _build_request(declaration, options, session)
+
+    @restart_if_outgrown
+    def widen() -> ProofRequest:
+        widened = require_lowered(model, "A proof")
+        _widen_guessed_types(widened, session, any_size=False)
+        return _build_request(widened, options, session)[0]
+
     if isinstance(model, Cluster):
-        result = prove_cluster(request, session, any_size=any_size)
+        result = prove_cluster(request, session, widen, any_size=any_size)
     elif any_size:
         result = proof_for_any_size(request, session)
     else:

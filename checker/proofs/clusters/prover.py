@@ -4,7 +4,7 @@ Only proofs carry over from an abstraction. Every violation, witness and error i
 the real cluster.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from itertools import product
 from typing import Any, cast
@@ -82,10 +82,13 @@ _UNKNOWN = Verdict(Evidence.UNKNOWN)
 _PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
 
 
-def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) -> Result:
+def prove_cluster(
+    request: ProofRequest, session: Session, widen: Callable[[], ProofRequest], *, any_size: bool
+) -> Result:
     """Prove the properties of a cluster. The lemmas of node classes are simulated first.
 
     A false lemma is listed as violated, but does not make the verdict `violated`: the protocol may be safe.
+    `widen` returns the request with room for every reachable value, which only the circuits of one size need.
     """
     model, is_automatic = request.declaration.model, any_size or request.plan.method == "auto"
     is_simulated = is_automatic and parts_of(type(model)) and can_simulate(model)
@@ -97,7 +100,7 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
         lemmas |= {x.name: evolve(x, why=(*x.why, *larger)) for x in finding.violated}
     # The proof may do without a lemma of the class itself. An inherited proof would take minutes to fail.
     if all(name in vars(type(model)) and name not in request.declaration.network_lemmas for name in lemmas):
-        result = _prove_cluster(request, session, any_size=any_size)
+        result = _prove_cluster(request, session, widen, any_size=any_size)
     else:
         goals, why = [x for x in request.selected if x.kind != "sometimes"], "a false lemma ended the proof"
         unknown = tuple(PropertyResult(x.name, x.kind, x.doc, _UNKNOWN, why) for x in goals)
@@ -109,7 +112,9 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
     return evolve(result, properties=(*others, *lemmas.values()))
 
 
-def _prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) -> Result:
+def _prove_cluster(
+    request: ProofRequest, session: Session, widen: Callable[[], ProofRequest], *, any_size: bool
+) -> Result:
     if any_size:
         signed = _prove_with_negatives(request, session)
         return _ClusterProver(request, session, any_size=True).run() if signed is None else signed
@@ -132,6 +137,7 @@ def _prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) -
         where = f" ({problem.at})" if problem.at else ""
         text = f"no lemmas were derived, because {problem.what}{where}."
         notes = [Diagnostic(NoteCode.LEMMA_SEARCH_INCOMPLETE, text, problem.at)] if is_derived else []
+    request = widen()
     with session.time_limit(ONE_SIZE_S if is_derived and not session.timeout_s else None, "proving one size"):
         result = _prove_one_size(request, session)
     is_decided = result.violated or result.verdict.evidence in _PROVED
@@ -244,7 +250,7 @@ def _fields_in_lemmas(model: AnyCluster) -> frozenset[str]:
 class _ClusterProver:
     """Runs one proof on the abstractions of a cluster.
 
-    A detour is a proof for any size when only one size was asked for. It must decide that size's deadlock freedom.
+    A detour is a proof for any size when only one size was asked for. A search must decide that size's deadlock freedom.
     """
 
     def __init__(
@@ -260,6 +266,7 @@ class _ClusterProver:
         self._walks: dict[object, Result] = {}
         self._refusal: SpecError | None = None
         self._searched: list[AnyCluster] = []
+        self._first_search: Result | None = None
 
     def run(self) -> Result:
         """Return the result for the real cluster. Raises SpecError if it has no abstraction."""
@@ -267,6 +274,14 @@ class _ClusterProver:
         is_draft = not list_own_lemmas(self._request.declaration) and not derives_lemmas(self._request)
         if is_draft and (early := self._find_larger_violation(EARLY_STEPS)) is not None:
             return early
+        if self._any_size and self._request.deadlock and derives_lemmas(self._request):
+            # The report needs this search for deadlocks anyway, and it finds a shallow violation as soon as `check`.
+            names = [*(prop.name for prop in self._request.selected), DEADLOCK]
+            options = evolve(self._request.search, keep_going=False, temporal=False)
+            first = search_in_session(self._model, names, options, self._session)
+            if first is not None and any(prop.name in self._goals for prop in first.violated):
+                return result_of_violation(self._request, self._session, first)
+            self._first_search = None if first is None or first.violated else first
         best: tuple[Abstraction, Result] | None = None
         for abstraction, is_last in self._abstractions():
             # Without a refutation, only the most precise one may do better.
@@ -486,10 +501,11 @@ class _ClusterProver:
         ]
         names += [name for name in unconfirmed if name not in names]
         options = evolve(request.search, temporal=False)
-        searched = search_in_session(
-            self._model, names + ([DEADLOCK] if request.deadlock else []), options, self._session
-        )
-        decided |= {prop.name: prop for prop in (() if searched is None else searched.properties)}
+        names += [DEADLOCK] if request.deadlock else []
+        if self._first_search is not None:  # what it says of a goal is no proof
+            decided |= {prop.name: prop for prop in self._first_search.properties if prop.name in names}
+        elif (searched := search_in_session(self._model, names, options, self._session)) is not None:
+            decided |= {prop.name: prop for prop in searched.properties}
         decided |= {name: prop for name, prop in unconfirmed.items() if decided.get(name)}
         blank = blank_result(request, self._session)
         result = blank if best is None else self._with_proof(blank, *best)
@@ -502,9 +518,11 @@ class _ClusterProver:
         if request.deadlock:
             deadlock = decided.pop(DEADLOCK, PropertyResult(DEADLOCK, "deadlock", "", _UNKNOWN, ""))
             why = "the proof does not count the messages in flight; for the model's own constants, a search says: "
-            if not self._any_size or self._is_detour or deadlock.verdict.evidence is Evidence.VIOLATED:
+            is_note = request.all_lemmas and self._goals  # it was not selected by name
+            is_needed = self._is_detour and not (is_note and deadlock.holds)
+            if not self._any_size or is_needed or deadlock.verdict.evidence is Evidence.VIOLATED:
                 properties.append(deadlock)
-            elif request.all_lemmas and self._goals:  # it was not selected by name
+            elif is_note:
                 note = Diagnostic(
                     NoteCode.PROPERTIES_SKIPPED, f"deadlock freedom is not proved: {why}{deadlock.verdict}."
                 )

@@ -102,12 +102,13 @@ class Claims:
         return tuple(action.name for action in self.model.program.actions)
 
     def steps(self, action: str) -> Steps:
-        """Return the steps of an action from the pre-state. Raises `Unsupported`."""
+        """Return the steps of an action from the pre-state, or those of an initialiser. Raises `Unsupported`."""
         if action not in self._steps:
-            transition = next(
-                candidate for candidate in self.model.program.actions if candidate.name == action
+            program = self.model.program
+            transition = next(each for each in (*program.actions, *program.initial) if each.name == action)
+            self._steps[action] = self.model.steps(
+                transition, None if transition.state is None else self.model.state
             )
-            self._steps[action] = self.model.steps(transition, self.model.state)
         return self._steps[action]
 
     def hypothesis(self, name: str, after: Record | None = None) -> Formula:
@@ -169,7 +170,7 @@ class Claims:
     def initially(self, name: str) -> Iterator[Claim]:
         """Yield the initiation claims for a conjunct. `well_defined` claims valid initial states and no error."""
         for source in self.model.program.initial:
-            initialiser = self.model.steps(source, None)
+            initialiser = self.steps(source.name)
             if name == WELL_DEFINED:
                 out_of_bounds = [
                     conj((step.taken, neg(self.model.within(step.successor)))) for step in initialiser.steps
@@ -261,7 +262,7 @@ class Claims:
     def starts_within_boundary(self) -> Iterator[Claim]:
         """Yield the claims that the initial states lie within the boundary."""
         for source in self.model.program.initial:
-            for step in self.model.steps(source, None).steps:
+            for step in self.steps(source.name).steps:
                 yield from _state_claim(BOUNDS, INITIAL, step.taken, self._beyond_boundary(step))
 
     def _beyond_boundary(self, step: ActionPath) -> Formula:

@@ -30,7 +30,7 @@ from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import Guess, IntType, MapType, SeqType, SetType, SortType
 from checker.proofs.first_order.errors import CODE, INSTEAD
 from checker.proofs.first_order.free_constants import FreeConstants, identifiers_in
-from checker.proofs.guessed_types import declare_with_caps, share_guesses, widen_for_stores
+from checker.proofs.guessed_types import declare_like, share_guesses, widen_for_stores
 from checker.proofs.lemmas.awaits import step_titles
 
 IGNORED_FIELDS = ("at", "doc", "text", "sources")
@@ -202,7 +202,7 @@ def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaratio
             if name in free
         }
         try:
-            return declare_with_caps(type(model)(**{**values, **other}), declaration)
+            return declare_like(type(model)(**{**values, **other}), declaration)
         except Exception as error:  # a spec's constructor may raise anything
             failed = error
     raise SpecError(

@@ -72,7 +72,7 @@ def few_steps(monkeypatch):
 @pytest.fixture
 def without_solver(monkeypatch):
     monkeypatch.setattr(
-        prover, "_prove_cluster", lambda request, session, **_: blank_result(request, session)
+        prover, "_prove_cluster", lambda request, session, _widen, **_: blank_result(request, session)
     )
 
 

@@ -1,0 +1,84 @@
+"""What `prove` does first for node classes, and what it keeps for the next attempt."""
+
+import pytest
+
+from checker.api import prove_model as prove
+from checker.library.discovery import find
+from checker.proofs.clusters import prover
+from checker.proofs.solvers.stored_answers import compute_key, storing_answers
+from checker.proofs.solvers.z3_first_order import FirstOrderQuery
+from checker.result.result import Evidence
+
+SPEC = """
+from dataclasses import dataclass
+from quorate import BaseNode, Durable, System, SystemState, always, final, frozen, on_message, on_request
+
+@dataclass(frozen=True)
+class Go: ...
+
+class Node(BaseNode):
+    asked: Durable[bool] = False
+    heard: Durable[bool] = False
+
+    @on_request
+    def go(self, request: Go) -> None:
+        self.asked = ASKED
+        self.broadcast(request)
+
+    @on_message
+    def hear(self, m: Go) -> None:
+        self.heard = True
+
+@frozen
+class Echo(System[Node]):
+    nodes: int = 2
+
+    @always
+    def has_a_cause(self, w: SystemState[Node]) -> bool:
+        return any(n.asked for n in w.nodes.values()) or not any(n.heard for n in w.nodes.values())
+
+    @final
+    def may_rest(self, w: SystemState[Node]) -> bool:
+        return True
+"""
+
+
+def load(folder, name, asked):
+    (folder / name).write_text(SPEC.replace("ASKED", asked))
+    return find(str(folder / name))()
+
+
+def test_a_second_proof_asks_nothing_again_and_a_false_claim_gains_nothing(tmp_path, monkeypatch):
+    asked, check = [], FirstOrderQuery.answer
+    monkeypatch.setattr(FirstOrderQuery, "answer", lambda self: asked.append(self) or check(self))
+    model, file, counts = load(tmp_path, "right.py", "True"), tmp_path / "answers", []
+    for is_damaged in (False, False, True):
+        if is_damaged:
+            file.write_bytes(file.read_bytes().replace(b"unsat", b"sat"))
+        asked.clear()
+        with storing_answers(file):
+            assert prove(model).verdict.evidence is Evidence.PROVED_ANY
+        counts.append(len(asked))
+    assert counts[0] == counts[2] > counts[1] == 0
+    with storing_answers(file):  # this claim is false only with three nodes, so the first search misses it
+        assert not prove(load(tmp_path, "wrong.py", "len(self.peers) < 2"), any_size=True).holds
+
+
+@pytest.mark.parametrize(
+    ("text", "assumed", "steps", "is_same"),
+    [
+        ("(=> |a| (|g| |y| |z| |y|))", "a", 1, True),
+        ("(=> |a| (|f| |x| |y| |y|))", "a", 1, False),
+        ("(=> |b| (|f| |x| |y| |x|))", "b", 1, False),
+        ("(=> |a| (|f| |x| |y| |x|))", "a", 2, False),
+    ],
+)
+def test_a_key_ignores_only_the_names_of_symbols(text, assumed, steps, is_same):
+    assert (
+        compute_key(text, [assumed], steps) == compute_key("(=> |a| (|f| |x| |y| |x|))", ["a"], 1)
+    ) is is_same
+
+
+def test_a_shallow_violation_is_found_before_any_abstraction(tmp_path, monkeypatch):
+    monkeypatch.delattr(prover, "abstract_cluster")
+    assert [prop.name for prop in prove(load(tmp_path, "wrong.py", "False")).violated] == ["has_a_cause"]
