@@ -81,7 +81,7 @@ class _Attempt:
     query: FirstOrderQuery | FirstOrderAnswer
 
     def close(self) -> None:
-        if isinstance(self.query, FirstOrderQuery):
+        if not isinstance(self.query, FirstOrderAnswer):
             self.query.close()
 
 
@@ -159,7 +159,7 @@ class _Search:
 
     def finish_attempt(self, attempt: _Attempt) -> None:
         """Wait for the answer to this claim's oldest attempt in flight, and record it."""
-        answer = attempt.query.answer() if isinstance(attempt.query, FirstOrderQuery) else attempt.query
+        answer = attempt.query if isinstance(attempt.query, FirstOrderAnswer) else attempt.query.answer()
         if (stored := stored_answers.get()) is not None and answer.is_reproducible:
             stored.current[attempt.digest] = answer
         self._finished += 1
