@@ -3,7 +3,8 @@
 Raft never asks for that, unless another node has forgotten what it had stored, as one does whose folder is restored from
 a backup. This node may then have the only copy of an acknowledged write. Raft does not store the commit index, so the
 guard stores the index and the term of one committed entry: now and then, and at shutdown. By the log matching
-property, a log that still has that entry has all before it.
+property, a log that still has that entry has all before it. That property fails if the restored node helps to elect a
+second leader in a term that it has forgotten, and the guard does not notice the different entries of that term.
 """
 
 import time
