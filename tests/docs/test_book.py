@@ -13,7 +13,7 @@ from urllib.parse import unquote, urlencode, urlsplit
 
 import pytest
 
-from checker.explorer import site
+from checker.explorer import site, site_index
 from checker.library.discovery import find
 from checker.library.public_names import SOURCES
 from tests.explorer.conftest import chromium  # noqa: F401  # a fixture
@@ -61,6 +61,7 @@ def write_site_of_one_spec(folder: Path, name: str, monkeypatch: pytest.MonkeyPa
     """Recording the whole library would take a minute."""
     monkeypatch.setattr(site, "library", lambda: ([], []))
     monkeypatch.setattr(site, "load_featured", dict)
+    monkeypatch.setattr(site_index, "list_references", list)
     builder = site.Site(folder, None)
     builder.add_spec(name, find(name))
     builder.write()

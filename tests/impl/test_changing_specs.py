@@ -468,17 +468,18 @@ def test_a_store_keeps_an_expiry_and_never_discards_a_committed_write(cluster, t
         cluster("start", "n2")
         cluster("status", exit_code=3)
         store.put("key", "acknowledged")
-        store.put("later", "tells a follower of the commit")
+        for number in range(12):
+            store.put("later", str(number))
         cluster("stop")
         shutil.rmtree(tmp_path / "c" / "n2")
         shutil.copytree(tmp_path / "backup", tmp_path / "c" / "n2")
-        # The guard compares terms, so these two must not write in a term that n2 has forgotten.
+        # The guard compares terms. So these two use up the terms that n2 has forgotten, before their log is as long as n1's.
         for _ in range(2):
             cluster("start", "n2", "n3")
             store.put("other", "waits for a leader")
             cluster("stop")
         cluster("start", "n2", "n3")
-        for number in range(5):
+        for number in range(15):
             store.put("other", str(number))
     cluster("start", "n1", exit_code=None)
     wait_until(lambda: "knows to be committed" in cluster("status", exit_code=None))

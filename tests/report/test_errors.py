@@ -9,7 +9,7 @@ from checker.report.errors import render_problem
 from checker.result.codes import list_explanations
 
 ROOT = Path(__file__).parents[2]
-RAISERS = {"Problem", "SpecError", "CallError", "subset_error", "_error", "_unbounded_error"}
+RAISERS = {"Problem", "SpecError", "CallError", "OrphanedTrace", "subset_error", "_error", "_unbounded_error"}
 
 
 def test_a_problem_shows_what_where_why_and_what_instead(tmp_path, monkeypatch):
