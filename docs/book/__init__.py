@@ -5,7 +5,7 @@ are plain Markdown; what the book adds comes from these Sphinx extensions:
 
     navigation  the sidebar, from the lists in docs/index.md
     links       GitHub's anchors, a check of every link, and a highlighted page for each linked source file
-    embeds      the explorer, Mermaid diagrams and the notebook
+    embeds      the explorer and the notebook
     api         the API reference, from docstrings
     search      the sections that static/search.js indexes; it prefers the course, and a phrase in a heading
 
@@ -20,7 +20,7 @@ Three comments, each on a line of its own, add to a page:
     <!-- api -->
         The book replaces the public names below the comment by their signatures and docstrings.
 
-The first build downloads Mermaid, MiniSearch, Pyodide and CodeMirror with npm, checks their pinned hashes, and caches
+The first build downloads MiniSearch, Pyodide and CodeMirror with npm, checks their pinned hashes, and caches
 them. Later builds, and the book itself, need no network. From `file://` the explorer only plays recorded traces; to
 take other steps, serve the folder with any web server.
 

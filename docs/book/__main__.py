@@ -14,21 +14,17 @@ from checker.report.errors import render_error
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 
-MERMAID, MINISEARCH = "@mermaid-js/tiny@12.4.0", "minisearch@7.2.0"
+MINISEARCH = "minisearch@7.2.0"
 PINS = {
-    MERMAID: "sha512-cII7fR5OzFkskAY3AYYOR7q0Hk3ZFEZS4Gu3h5tSxgHnOpoyhpzYScPUifyOx2voCuIGpjkQKPJ2NxjTiozXKQ==",
     MINISEARCH: "sha512-dqT2XBYUOZOiC5t2HRnwADjhNS2cecp9u+TJRiJ1Qp/f5qjkeT5APcGPjHw+bz89Ms8Jp+cG4AlE+QZ/QnDglg==",
 }
 """The hash of each npm package, as `npm view NAME@VERSION dist.integrity` prints it."""
 
 LIBRARY_FILES = {
-    "mermaid.js": (MERMAID, "dist/mermaid.tiny.js"),
-    "mermaid.LICENSE.txt": (MERMAID, "LICENSE"),
-    "mermaid.NOTICES.txt": (MERMAID, "THIRD_PARTY_NOTICES"),
     "minisearch.js": (MINISEARCH, "dist/umd/index.js"),
     "minisearch.LICENSE.txt": (MINISEARCH, "LICENSE.txt"),
 }
-"""The scripts are not modules, which a browser refuses to load from `file://`."""
+"""The script is not a module, which a browser refuses to load from `file://`."""
 
 DOCTREES = ".doctrees"
 LIBRARIES = "_static/libraries"
@@ -42,7 +38,7 @@ def main(folder: Path, text_only: bool) -> None:
     """Build the book in FOLDER (default: build/book). Exits with 1 after a warning, such as a broken link."""
     if not all(map(find_spec, ("sphinx", "myst_parser", "furo"))):
         raise click.UsageError("the book needs the `book` extra: run pip install --editable '.[book]'")
-    is_book = (folder / DOCTREES).is_dir() and (folder / LIBRARIES / "mermaid.NOTICES.txt").is_file()
+    is_book = (folder / DOCTREES).is_dir() and (folder / LIBRARIES / "minisearch.LICENSE.txt").is_file()
     if folder.is_dir() and any(folder.iterdir()) and not is_book:
         raise click.UsageError(f"{folder} holds other files. Name a new folder, or one that holds the book.")
     try:
@@ -66,12 +62,12 @@ def main(folder: Path, text_only: bool) -> None:
 
 
 def write_libraries(folder: Path) -> None:
-    """Copy Mermaid and MiniSearch into the book, from the cache or else from npm."""
+    """Copy MiniSearch into the book, from the cache or else from npm."""
     try:
         tarballs = fetch_tarballs(PINS)
     except Unavailable as error:
         raise click.UsageError(
-            f"the book needs {' and '.join(PINS)} for its diagrams and its search, but {error}.\n"
+            f"the book needs {' and '.join(PINS)} for its search, but {error}.\n"
             f"Install npm and connect to the network once, or copy {find_cache()} from a machine that has built the book."
         ) from error
     target = folder / LIBRARIES

@@ -1,4 +1,4 @@
-"""Shows what a code host leaves out or renders itself: the explorer, Mermaid diagrams and the notebook."""
+"""Shows what a code host leaves out or renders itself: the explorer and the notebook."""
 
 import json
 import re
@@ -59,7 +59,7 @@ def format_explorer(docname: str, match: re.Match[str]) -> str:
 
 
 def embed(app: Sphinx, doctree: nodes.document) -> None:
-    """Replace a page's explorer comments and Mermaid blocks."""
+    """Replace a page's explorer comments."""
     for comment in list(doctree.findall(nodes.raw)):
         if re.search(r"<!--\s*explorer\b", comment.astext()):
             match = EXPLORER.fullmatch(comment.astext())
@@ -67,11 +67,6 @@ def embed(app: Sphinx, doctree: nodes.document) -> None:
                 logger.warning("cannot embed the explorer: %s", reason, location=comment)
             elif match:
                 comment.replace_self(nodes.raw("", format_explorer(app.env.docname, match), format="html"))
-    for block in list(doctree.findall(nodes.literal_block)):
-        if block.get("language") == "mermaid":
-            block.replace_self(
-                nodes.raw("", f'<pre class="mermaid">{escape(block.astext())}</pre>', format="html")
-            )
 
 
 def link_exercises(app: Sphinx, doctree: nodes.document) -> None:
@@ -87,11 +82,8 @@ def link_exercises(app: Sphinx, doctree: nodes.document) -> None:
 
 
 def prepare_page(app: Sphinx, page: str, template: str, context: dict[str, Any], doctree: object) -> None:
-    """Set a page's language, and load Mermaid (3 MB) only where there is a diagram."""
+    """Set a page's language."""
     context["language"] = find_language(page)
-    if '<pre class="mermaid">' in context.get("body", ""):
-        app.add_js_file("libraries/mermaid.js")
-        app.add_js_file("diagrams.js")
 
 
 def convert_notebook(app: Sphinx, docname: str, source: list[str]) -> None:

@@ -6,7 +6,6 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from html import unescape
 from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlencode, urlsplit
@@ -132,16 +131,6 @@ def check_reading(book: Path, browser: Any) -> None:
         page.wait_for_selector(".source .marked")
         marked = "".join(page.locator(".source .marked").all_text_contents())
         assert marked in (DOCS / "course/commitment.md").read_text("utf-8")
-
-        diagrams = {
-            diagram: file
-            for file in sorted(book.glob("docs/**/*.html"))
-            for diagram in re.findall(r'<pre class="mermaid">(.*?)</pre>', file.read_text("utf-8"), re.DOTALL)
-        }
-        page.goto(min(diagrams.values()).as_uri())
-        page.wait_for_selector("pre.mermaid svg")
-        for diagram in diagrams:
-            page.evaluate("text => mermaid.parse(text)", unescape(diagram))  # raises a syntax error
 
     api = (book / "docs/api.html").read_text("utf-8")
     assert [name for name in SOURCES if not re.search(rf' id="quorate\.{name}[".]', api)] == []

@@ -12,7 +12,6 @@ from checker.explorer.site_packages import fetch_tarballs
 from checker.lang.types import EnumType, RecordType
 from checker.report.sequence import EMPTY_MERMAID, Run, mermaid, picture
 from checker.result.trace import Decisive, Event, Step, Trace
-from docs.book.__main__ import LIBRARY_FILES, PINS
 from tests.explorer.conftest import chromium  # noqa: F401  # a fixture
 
 
@@ -97,8 +96,9 @@ DRAW = """async source => {
 
 @pytest.mark.external
 def test_mermaid_draws_every_text_verbatim(chromium) -> None:  # noqa: F811
-    package, path = LIBRARY_FILES["mermaid.js"]
-    with tarfile.open(fileobj=io.BytesIO(fetch_tarballs({package: PINS[package]})[package])) as archive:
+    package, path = "@mermaid-js/tiny@12.4.0", "dist/mermaid.tiny.js"
+    pin = "sha512-cII7fR5OzFkskAY3AYYOR7q0Hk3ZFEZS4Gu3h5tSxgHnOpoyhpzYScPUifyOx2voCuIGpjkQKPJ2NxjTiozXKQ=="
+    with tarfile.open(fileobj=io.BytesIO(fetch_tarballs({package: pin})[package])) as archive:
         script = archive.extractfile(f"package/{path}").read().decode()
     label = '<b>"; end %% {x} #1 & `y` $$z$$'
     trace = run(Event(Node.A, label), Event(Node.B, label, Node.A), None).trace
