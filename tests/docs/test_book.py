@@ -151,8 +151,8 @@ def test_the_book_is_read_and_searched_without_a_network(text_only, tmp_path, ch
     check_reading(tmp_path, chromium)
     with open_offline(chromium) as page:
         page.goto((tmp_path / "docs/course/locks.html").as_uri())
-        page.locator("iframe").scroll_into_view_if_needed()
-        explorer = page.frame_locator("iframe")
+        page.locator("iframe[title*=paused]").scroll_into_view_if_needed()
+        explorer = page.frame_locator("iframe[title*=paused]")
         explorer.get_by_role("button", name="one step forward").press("End")
         explorer.locator("#verdict.violated").wait_for()
 

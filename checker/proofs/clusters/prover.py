@@ -250,7 +250,8 @@ def _fields_in_lemmas(model: AnyCluster) -> frozenset[str]:
 class _ClusterProver:
     """Runs one proof on the abstractions of a cluster.
 
-    A detour is a proof for any size when only one size was asked for. A search must decide that size's deadlock freedom.
+    A detour is a proof for any size when only one size was asked for. It must decide that size's deadlock freedom,
+    except for node classes, whose report is that of a proof for any size.
     """
 
     def __init__(
@@ -519,7 +520,7 @@ class _ClusterProver:
             deadlock = decided.pop(DEADLOCK, PropertyResult(DEADLOCK, "deadlock", "", _UNKNOWN, ""))
             why = "the proof does not count the messages in flight; for the model's own constants, a search says: "
             is_note = request.all_lemmas and self._goals  # it was not selected by name
-            is_needed = self._is_detour and not (is_note and deadlock.holds)
+            is_needed = self._is_detour and not (is_note and derives_lemmas(request))
             if not self._any_size or is_needed or deadlock.verdict.evidence is Evidence.VIOLATED:
                 properties.append(deadlock)
             elif is_note:

@@ -4,6 +4,7 @@ import pytest
 
 from checker.api import prove_model as prove
 from checker.library.discovery import find
+from checker.proofs.api import blank_result
 from checker.proofs.clusters import prover
 from checker.proofs.solvers.stored_answers import compute_key, storing_answers
 from checker.proofs.solvers.z3_first_order import FirstOrderQuery
@@ -77,6 +78,16 @@ def test_a_key_ignores_only_the_names_of_symbols(text, assumed, steps, is_same):
     assert (
         compute_key(text, [assumed], steps) == compute_key("(=> |a| (|f| |x| |y| |x|))", ["a"], 1)
     ) is is_same
+
+
+def test_an_unfinished_search_for_deadlocks_is_a_note_unless_they_were_selected(tmp_path, monkeypatch):
+    monkeypatch.setattr(prover, "search_in_session", lambda *_: None)
+    monkeypatch.setattr(prover, "_prove_one_size", blank_result)
+    model = load(tmp_path, "right.py", "True")
+    result = prove(model)
+    assert result.verdict.evidence is Evidence.PROVED_ANY
+    assert any("deadlock freedom is not proved" in note for note in result.notes)
+    assert not prove(model, properties=["has_a_cause", "deadlock_freedom"]).holds
 
 
 def test_a_shallow_violation_is_found_before_any_abstraction(tmp_path, monkeypatch):
