@@ -270,7 +270,11 @@ def test_a_counterexample_is_linked_only_if_the_page_can_replay_it(ask: Ask) -> 
     exercise = find_exercise("who-must-be-asked")
     response = grade(ask, exercise.id, build_source(exercise, exercise.start))
     assert ask("look", exercise.spec, run=response["run"])["verdict"]["status"] == "violated"
-    response = grade(ask, exercise.id, build_source(exercise, "self.decide(m.transaction, commit=True)"))
+    response = grade(
+        ask,
+        exercise.id,
+        build_source(exercise, "self.decide(m.transaction, commit=m.transaction in self.decisions)"),
+    )
     assert response["run"] == ""
     assert response["steps"]
 
