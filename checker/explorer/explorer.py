@@ -6,6 +6,7 @@ Each request carries its whole trace, as a link does, so a response does not dep
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import cached_property
 from typing import Any
 
 from attrs import define, evolve, field
@@ -95,7 +96,6 @@ class Explorer:
     _relatives: dict[str, type[Model[Any]]] = field(init=False, factory=dict)
     _latest: tuple[str, LinkedTrace] = field(init=False, default=("", LinkedTrace()))
     _hunt: BackgroundSearch | None = field(init=False, default=None)
-    _opening: dict[str, str] | None = field(init=False, default=None)
     _examples: list[dict[str, str]] | None = field(init=False, default=None)
 
     def get_simulator(self, trace: LinkedTrace) -> Simulator:
@@ -356,7 +356,7 @@ class Explorer:
         link = str(request.get("run") or "")
         trace = self._latest[1] if link == self._latest[0] else decode_link(link)
         if not link:  # a link keeps the size with which it was made
-            trace = LinkedTrace(constants=self._choose_opening_constants())
+            trace = LinkedTrace(constants=self._opening_constants)
         simulator = self.get_simulator(trace)
         execution = simulator.follow(trace.steps)
         if not execution.states:
@@ -365,13 +365,10 @@ class Explorer:
         at = request.get("at")
         return trace, simulator, execution, min(at, last) if type(at) is int and at >= 0 else last
 
-    def _choose_opening_constants(self) -> dict[str, str]:
-        if self._opening is None:
-            size = choose_opening_size(
-                instantiate(self.cls, self.assignments), [*map(name_in, self.assignments)]
-            )
-            self._opening = {name: str(value) for name, value in size.items()}
-        return self._opening
+    @cached_property
+    def _opening_constants(self) -> dict[str, str]:
+        size = choose_opening_size(instantiate(self.cls, self.assignments), [*map(name_in, self.assignments)])
+        return {name: str(value) for name, value in size.items()}
 
     def _lift(self, request: Mapping[str, Any]) -> tuple[LinkedTrace, Simulator, Execution, int]:
         """Like `_replay`, but lift a cluster's bounds: all, or else the crashes, if that keeps the trace's violations."""
@@ -468,7 +465,7 @@ class Explorer:
             ),
             "constants": constants,
             "has_default_constants": not self.assignments
-            and trace.constants in ({}, self._choose_opening_constants()),
+            and trace.constants in ({}, self._opening_constants),
             "lifted": trace.lifted,
             "given": list(self.assignments),
             "whole_runs": [

@@ -71,7 +71,7 @@ def _describe_handler(model: Model[Any], states: Sequence[TraceState]) -> str:
     # An override does not inherit the docstring, which may be false of it.
     if handler is None or not handler.__doc__:
         return ""
-    doc = " ".join(handler.__doc__.strip().partition("\n\n")[0].split())
+    doc = first_paragraph(handler.__doc__)
     return f"`{handler.__name__}`: {doc if len(doc) <= MAX_DOC_LENGTH else first_sentence(doc)}"
 
 
@@ -91,10 +91,14 @@ def _describe_tasks(simulator: Simulator, states: Sequence[TraceState]) -> dict[
     return dict(memo.get("tasks", {}))
 
 
+def first_paragraph(doc: str | None) -> str:
+    """Return the first paragraph of a docstring, on one line."""
+    return " ".join((doc or "").strip().partition("\n\n")[0].split())
+
+
 def first_sentence(doc: str) -> str:
     """Return the first sentence of a docstring, on one line."""
-    paragraph = " ".join(doc.strip().partition("\n\n")[0].split())
-    return re.split(r"(?<=[.!?])(?<!e\.g\.)(?<!i\.e\.) (?=[A-Z])", paragraph, maxsplit=1)[0]
+    return re.split(r"(?<=[.!?])(?<!e\.g\.)(?<!i\.e\.) (?=[A-Z])", first_paragraph(doc), maxsplit=1)[0]
 
 
 # -- captions --

@@ -12,6 +12,7 @@ from attrs import frozen
 
 from checker.explorer.explorer import Explorer
 from checker.explorer.pictures import build_picture
+from checker.explorer.scene import first_paragraph
 from checker.explorer.site_scripts import bundle
 from checker.explorer.trace_conversion import COUNTEREXAMPLE
 from checker.lang.errors import counted
@@ -38,7 +39,7 @@ def list_families() -> Iterator[Family]:
     """Yield the library's protocols, grouped by family."""
     entries, _ = library()
     for family in sorted({entry.family for entry in entries if entry.family}):
-        doc = _first_paragraph(import_module(f"quorate.specs.{family}").__doc__)
+        doc = first_paragraph(import_module(f"quorate.specs.{family}").__doc__)
         yield Family(family, doc, tuple(entry for entry in entries if entry.family == family))
 
 
@@ -196,9 +197,4 @@ def _render_link(entry: Entry) -> str:
 
 
 def _render_summary(entry: Entry) -> str:
-    return render_prose(re.sub(r"^Broken:\s*", "", _first_paragraph(entry.cls.__doc__)))
-
-
-def _first_paragraph(doc: str | None) -> str:
-    """Return the first paragraph of a docstring on one line."""
-    return " ".join((doc or "").strip().partition("\n\n")[0].split())
+    return render_prose(re.sub(r"^Broken:\s*", "", first_paragraph(entry.cls.__doc__)))

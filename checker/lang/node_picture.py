@@ -30,7 +30,7 @@ MAX_COLUMNS = 5
 """Maximum number of a log's entries in the picture. Earlier ones scroll out."""
 
 MAX_GRID_TEXT = 380
-"""Maximum number of characters in the cells of a log or a table. With long entries, it has fewer columns."""
+"""Maximum number of characters in the cells of a log. With long entries, it has fewer columns."""
 
 MAX_TEXT, MAX_QUOTED, MAX_CHANGES = 110, 36, 3
 """Maximum length of a value in a cell and in a caption, and number of the changes that a caption names."""
