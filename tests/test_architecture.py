@@ -39,7 +39,7 @@ ALLOWED = {
     },
     "checker.compiler.ir": {"checker.lang", "attrs"},
     "checker.proofs.symbolic": {"checker.compiler.ir", "checker.lang", "attrs"},
-    "checker.proofs.solvers": {"checker.installation", "checker.proofs.symbolic.circuit", "checker.result.diagnostics",
+    "checker.proofs.solvers": {"checker.files", "checker.installation", "checker.proofs.symbolic.circuit", "checker.result.diagnostics",
                                "checker.lang", "attrs", "z3", "cvc5"},
     "specs": {"quorate", "checker.lang", "immutables"},
     "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "checker.library.discovery", "checker.library.node_specs",

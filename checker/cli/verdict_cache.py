@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
+from checker.files.checksummed import read_entry, write_entry
 from checker.frontend.reader import declared_class
 from checker.lang.model import Model
 from checker.lang.owners import Owner, location_of, owner_of
@@ -34,9 +35,6 @@ from checker.result.diagnostics import StopReason, stop_reason_of
 
 if TYPE_CHECKING:
     from checker.result.result import Result
-
-UNUSED_DAYS = 30
-"""Number of days after which an unused entry is removed."""
 
 SOURCE_SUFFIXES = (".py", ".c", ".h", ".toml")
 
@@ -68,16 +66,12 @@ class VerdictCache:
         if not self.key:
             return None
         try:
-            entry = self._file().read_bytes()
-            digest, content = entry[:32], entry[32:]
-            if hashlib.sha256(content).digest() != digest:
-                return None
+            content = read_entry(self._file()) or b""
             key, inputs, when, lowered, pickled = pickle.loads(content)  # noqa: S301 - the cache is trusted
             if key != self.key or not Dependencies(inputs).is_current():
                 return None
             # Last, since it may import modules.
             result = _Unpickler(io.BytesIO(pickled), self.model, lowered).load()
-            self._file().touch()
         except Exception:
             return None  # treat any bad entry as a cache miss
         for source, fingerprint in inputs.items():  # the result also depends on what its search read
@@ -99,12 +93,7 @@ class VerdictCache:
         try:
             lowered = declared_class(self.model).__module__
             content = pickle.dumps((self.key, self.dependencies.inputs, when, lowered, pickle.dumps(result)))
-            file = self._file()
-            file.parent.mkdir(parents=True, exist_ok=True)
-            new = file.with_suffix(f".{os.getpid()}")
-            new.write_bytes(hashlib.sha256(content).digest() + content)
-            new.replace(file)  # atomic, since another process may be reading the entry
-            _remove_unused(file.parent)
+            write_entry(self._file(), content)
         except Exception:
             return  # caching is optional; the next run checks again
 
@@ -194,10 +183,3 @@ def _own_code() -> Iterable[str]:
             yield from (
                 os.path.join(folder, name) for name in sorted(files) if name.endswith(SOURCE_SUFFIXES)
             )
-
-
-def _remove_unused(folder: Path) -> None:
-    for entry in folder.iterdir():
-        with suppress(OSError):
-            if entry.stat().st_mtime < time.time() - UNUSED_DAYS * 24 * 3600:
-                entry.unlink()

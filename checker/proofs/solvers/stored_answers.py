@@ -5,9 +5,8 @@ the key renames every declared symbol after its first occurrence. That is a bije
 """
 
 import json
-import os
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from contextvars import ContextVar
 from hashlib import sha256
 from itertools import count
@@ -15,6 +14,7 @@ from pathlib import Path
 
 from attrs import field, frozen
 
+from checker.files.checksummed import read_entry, write_entry
 from checker.proofs.solvers.z3_first_order import FirstOrderAnswer
 from checker.proofs.solvers.z3_library import version
 
@@ -45,14 +45,8 @@ def compute_key(text: str, assumed: Sequence[str], *options: int) -> str:
 @contextmanager
 def storing_answers(file: Path) -> Iterator[None]:
     """Reuse the answers in a file inside the block, and add the new ones. A damaged file counts as empty."""
-    earlier = {}
-    with suppress(OSError):
-        digest, _, content = file.read_bytes().partition(b"\n")
-        if digest == sha256(content).hexdigest().encode():
-            earlier = {
-                key: FirstOrderAnswer(x, 0.0, why, frozenset(core))
-                for key, x, why, core in json.loads(content)
-            }
+    rows = json.loads(read_entry(file) or "[]")
+    earlier = {key: FirstOrderAnswer(x, 0.0, why, frozenset(core)) for key, x, why, core in rows}
     token = stored_answers.set(answers := StoredAnswers(earlier))
     try:
         yield
@@ -60,9 +54,4 @@ def storing_answers(file: Path) -> Iterator[None]:
         stored_answers.reset(token)
         unused = {key: answer for key, answer in earlier.items() if key not in answers.current}
         rows = [(key, x.status, x.reason, sorted(x.core)) for key, x in (unused | answers.current).items()]
-        content = json.dumps(rows[-MAX_ANSWERS:]).encode()
-        with suppress(OSError):
-            file.parent.mkdir(parents=True, exist_ok=True)
-            new = file.with_suffix(f".{os.getpid()}")
-            new.write_bytes(sha256(content).hexdigest().encode() + b"\n" + content)
-            new.replace(file)
+        write_entry(file, json.dumps(rows[-MAX_ANSWERS:]).encode())
