@@ -149,6 +149,8 @@ def command(
 
     from checker.api import prove_model
     from checker.checking.accepted import apply_acceptance
+    from checker.checking.plan.background import owning_process
+    from checker.cli.streams import process
     from checker.engine.native.cache import folder
     from checker.engine.search.behaviour import collecting_young_objects
     from checker.proofs.solvers.stored_answers import storing_answers
@@ -158,7 +160,7 @@ def command(
         with suppress(OSError):  # there may be no home folder
             name = f"proof-{sha256(spec.encode(errors='surrogateescape')).hexdigest()[:24]}"
             ctx.with_resource(storing_answers(folder() / "verdicts" / name))
-    with watching_proof() as watch:
+    with watching_proof() as watch, owning_process(bool(process)):
         result: Result = prove_model(
             model,
             properties=list(properties) or None,

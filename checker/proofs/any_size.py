@@ -34,7 +34,7 @@ The solver's limits count its own resource units, so a seed gives the same proof
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 
 from attrs import evolve, frozen
@@ -79,6 +79,7 @@ from checker.proofs.first_order.uniformity import require_uniform
 from checker.proofs.larger_violations import find_larger_violation
 from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.lemmas.search import LemmaFinder
+from checker.proofs.other_core import fetch_ahead
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.small_violations import find_shallow_violation
@@ -168,11 +169,11 @@ def _prove_node_classes(
     """Prove with derived lemmas and without any circuit. Also return whether another attempt would be pointless."""
     claims = claims.copy()
     adviser = NodeAdviser(request.declaration, claims, _goals(request), session)
-    attempt = evolve(
-        _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True), adviser=adviser
-    )
+    attempt = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
     try:
-        return attempt.result(), attempt.is_settled
+        with fetch_ahead(request, session, partial(_cross_check, request, free, _goals(request))) as note:
+            attempt = evolve(attempt, adviser=adviser, cross_check_goals=note)
+            return attempt.result(), attempt.is_settled
     except GoalViolated as violation:  # of an abstraction, so the caller needs no trace
         violated = PropertyResult(violation.name, "always", "", Verdict(Evidence.VIOLATED), "")
         blank = blank_result(evolve(request, declaration=violation.instance), session)
@@ -235,6 +236,18 @@ def _prove_with(
     for lemma in search.found:
         claims.add(lemma.predicate)
     return _AnySize(request, session, claims, free, small, attempt)
+
+
+def _cross_check(
+    request: ProofRequest, free: FreeConstants, proved: Sequence[str], session: Session
+) -> Diagnostic:
+    """Cross-check the proved properties, and return a note on the extent of the check."""
+    refined = request.refined is not None and any(name in request.refined.mappings for name in proved)
+    if checks := cross_check(request.declaration, free, proved, session, refined=refined):
+        text = f"cross-checked by a search with {' and with '.join(map(str, checks))}."
+        return Diagnostic(NoteCode.CROSS_CHECKED, text)
+    why = session.out_of_budget() or "no larger instance is both valid and small enough to search"
+    return Diagnostic(NoteCode.NOT_CROSS_CHECKED, f"not cross-checked by a search: {why}.")
 
 
 def _has_wide_sets(declaration: Declaration) -> bool:
@@ -307,6 +320,7 @@ class _AnySize:
     small: Result
     attempt: Attempt
     adviser: NodeAdviser | None = None
+    cross_check_goals: Callable[[], Diagnostic] | None = None
 
     @cached_property
     def induction(self) -> InductionResult:
@@ -365,7 +379,11 @@ class _AnySize:
         results = tuple(self._decide(prop, induction, held) for prop in reported)
         proved = [prop.name for prop in results if prop.verdict.evidence is Evidence.PROVED_ANY]
         is_idle = self.adviser is not None and set(proved).isdisjoint(_goals(self.request))
-        notes = self._run_cross_check([] if is_idle else proved)
+        notes = []
+        if self.cross_check_goals is not None and set(proved) >= set(_goals(self.request)):
+            notes = [self.cross_check_goals()]
+        elif proved and not is_idle:
+            notes = [_cross_check(self.request, self.free, proved, self.session)]
         warnings = self._never_taken()
         return evolve(
             self._build_result(results, induction),
@@ -427,19 +445,6 @@ class _AnySize:
         if self.attempt.is_too_large:
             own = declaration.properties if self.request.refined is None else self.request.refined.own
             yield SmallInstance(None, evolve(declaration, properties=own))
-
-    def _run_cross_check(self, proved: Sequence[str]) -> list[Diagnostic]:
-        """Cross-check the proved properties, and return a note on the extent of the check."""
-        if not proved:
-            return []
-        refinements = {} if self.request.refined is None else self.request.refined.mappings
-        refined = any(name in refinements for name in proved)
-        checks = cross_check(self.request.declaration, self.free, proved, self.session, refined=refined)
-        if checks:
-            text = f"cross-checked by a search with {' and with '.join(map(str, checks))}."
-            return [Diagnostic(NoteCode.CROSS_CHECKED, text)]
-        why = self.session.out_of_budget() or "no larger instance is both valid and small enough to search"
-        return [Diagnostic(NoteCode.NOT_CROSS_CHECKED, f"not cross-checked by a search: {why}.")]
 
     def _holds_for(self, name: str, tried: Sequence[tuple[int, Result | None]]) -> str:
         """Format a "holds for ..." note that lists the sizes at which a property was confirmed.

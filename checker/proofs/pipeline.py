@@ -35,6 +35,7 @@ from checker.proofs.attempt import Plan
 from checker.proofs.beyond_induction import search_beyond_proof
 from checker.proofs.clusters.prover import prove_cluster
 from checker.proofs.evidence import warn_of_gaps_in_recheck
+from checker.proofs.first_order.logic import forget_unused
 from checker.proofs.lemmas.await_names import require_known_awaits
 from checker.proofs.session import Session
 from checker.result.diagnostics import Diagnostic
@@ -67,6 +68,7 @@ def run_proof(
     model: Model[Any], options: ProofOptions, session: Session, warnings: Sequence[Diagnostic]
 ) -> Result:
     """Prove a model, and add `warnings` to the result. Raises Outgrown if it has widened a guessed type."""
+    forget_unused()
     declaration, any_size = require_lowered(model, "A proof"), options.any_size
     lints = lint_warnings(declaration)
     _reject_order_dependence(declaration)

@@ -25,7 +25,7 @@ def search_in_session(
         return None
     try:
         return search_reachable_states(
-            model, names, options, timeout_s=remaining_s or SEARCH_S, stopped=options.stopped
+            model, names, options, timeout_s=remaining_s or SEARCH_S, stopped=session.stopped
         )
     except SpecError as error:
         if error.problem.code != "run/unfinished":

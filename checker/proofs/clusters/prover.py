@@ -6,6 +6,7 @@ the real cluster.
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from itertools import product
 from typing import Any, cast
 
@@ -22,6 +23,7 @@ from checker.engine.network.conditions import Unsupported
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions, Walks
 from checker.engine.search.search import DEADLOCK
+from checker.engine.search.system import OutOfBudget
 from checker.engine.temporal.refinement.step_property import prepare_refinements
 from checker.frontend.declared import STEPS, Declaration, Property
 from checker.frontend.marks import marked_methods
@@ -53,6 +55,7 @@ from checker.proofs.derivation.adviser import list_own_lemmas
 from checker.proofs.first_order.errors import CODE
 from checker.proofs.guessed_types import declare_like
 from checker.proofs.larger_violations import find_larger_violation
+from checker.proofs.other_core import fetch_ahead
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.verdicts import overall
@@ -267,7 +270,7 @@ class _ClusterProver:
         self._walks: dict[object, Result] = {}
         self._refusal: SpecError | None = None
         self._searched: list[AnyCluster] = []
-        self._first_search: Result | None = None
+        self._first_search: Callable[[], Result | None] = lambda: None
 
     def run(self) -> Result:
         """Return the result for the real cluster. Raises SpecError if it has no abstraction."""
@@ -275,14 +278,30 @@ class _ClusterProver:
         is_draft = not list_own_lemmas(self._request.declaration) and not derives_lemmas(self._request)
         if is_draft and (early := self._find_larger_violation(EARLY_STEPS)) is not None:
             return early
-        if self._any_size and self._request.deadlock and derives_lemmas(self._request):
-            # The report needs this search for deadlocks anyway, and it finds a shallow violation as soon as `check`.
-            names = [*(prop.name for prop in self._request.selected), DEADLOCK]
-            options = evolve(self._request.search, keep_going=False, temporal=False)
-            first = search_in_session(self._model, names, options, self._session)
-            if first is not None and any(prop.name in self._goals for prop in first.violated):
-                return result_of_violation(self._request, self._session, first)
-            self._first_search = None if first is None or first.violated else first
+        request, session = self._request, self._session
+        if not (self._any_size and request.deadlock and derives_lemmas(request)):
+            return self._try_abstractions()
+        # The report needs this search for deadlocks anyway, and it finds a shallow violation as soon as `check`.
+        names = [*(prop.name for prop in request.selected), DEADLOCK]
+        options = evolve(request.search, keep_going=False, temporal=False)
+        search, result = partial(search_in_session, self._model, names, options), None
+        with fetch_ahead(request, session, search, self._refutes_goal) as self._first_search:
+            with suppress(OutOfBudget):
+                session.poll()
+                try:
+                    result = self._try_abstractions()
+                except SpecError:  # a search that the finding has stopped may raise `run/unfinished`
+                    if not self._refutes_goal(self._first_search()):
+                        raise
+            first = self._first_search()
+        if first is not None and self._refutes_goal(first):
+            return result_of_violation(request, session, first)
+        return result or self._report(None)
+
+    def _refutes_goal(self, search: Result | None) -> bool:
+        return search is not None and any(prop.name in self._goals for prop in search.violated)
+
+    def _try_abstractions(self) -> Result:
         best: tuple[Abstraction, Result] | None = None
         for abstraction, is_last in self._abstractions():
             # Without a refutation, only the most precise one may do better.
@@ -503,8 +522,8 @@ class _ClusterProver:
         names += [name for name in unconfirmed if name not in names]
         options = evolve(request.search, temporal=False)
         names += [DEADLOCK] if request.deadlock else []
-        if self._first_search is not None:  # what it says of a goal is no proof
-            decided |= {prop.name: prop for prop in self._first_search.properties if prop.name in names}
+        if (first := self._first_search()) and not first.violated:  # what it says of a goal is no proof
+            decided |= {prop.name: prop for prop in first.properties if prop.name in names}
         elif (searched := search_in_session(self._model, names, options, self._session)) is not None:
             decided |= {prop.name: prop for prop in searched.properties}
         decided |= {name: prop for name, prop in unconfirmed.items() if decided.get(name)}

@@ -24,6 +24,9 @@ class Effort:
 SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
 """Step limits for Z3, worth about 0.1 s, 0.4 s, 1 s and 4 s."""
 
+HASTY = (Effort("triggers", SHORT),)
+"""One attempt that costs next to nothing."""
+
 WHOLE = (Effort("triggers", SOON),)
 """The one attempt at a claim before it is split into cases. Most claims need no other."""
 

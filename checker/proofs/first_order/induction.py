@@ -16,14 +16,14 @@ These measures keep the queries small:
 - The unsat core of the same claim at a fixed size is tried first, or else those of the conjunct's earlier claims.
 """
 
-import gc
+from collections import deque
 from collections.abc import Collection, Container, Generator, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import closing, suppress
 from functools import cache, partial
 from itertools import chain
 from typing import Protocol
 
-from attrs import define, field, frozen
+from attrs import define, evolve, field, frozen
 
 from checker.engine.search.behaviour import gc_paused
 from checker.engine.search.search import DEADLOCK
@@ -34,6 +34,7 @@ from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import (
     BRIEF,
     FIRST,
+    HASTY,
     MORE,
     OPTIONAL,
     QUICK,
@@ -95,6 +96,8 @@ class _Schedule:
 
     efforts: Sequence[Effort]
     longer: Sequence[Effort] = ()
+    is_hasty: bool = False
+    """True if the attempt to derive the conjunct is short too. A failing one can take longer than the induction."""
 
 
 class Adviser(Protocol):
@@ -202,7 +205,6 @@ class InductionProver:
             name = worklist.pop(0)
             if name in result.invariant:
                 self._check_conjunct(result, name)
-                gc.collect(0)  # only the new objects, because the caches keep millions of formulas
             # What a dropped goal has assumed is reported too, so its proofs must stay valid.
             assumed = self._dependencies(result, name) - seen
             dependencies = [other for other in result.invariant if other in assumed]
@@ -237,8 +239,8 @@ class InductionProver:
                 del result.derived[name]
                 result.tried.discard(name)
             if name not in result.derived and name not in result.tried and self._may_be_derived(name):
-                result.tried.add(name)
-                self._try_to_derive(result, name)
+                result.tried.update(() if schedule.is_hasty else (name,))
+                self._try_to_derive(result, name, HASTY if schedule.is_hasty else QUICK)
             if name in result.derived:
                 return
             failure = self._prove_inductive(result, name, schedule)
@@ -254,10 +256,12 @@ class InductionProver:
             yield _Schedule(self._current_efforts)
             return
         brief = _Schedule(BRIEF, longer=() if adviser.is_draft else UNAIDED)
+        if not (self._optional or adviser.is_draft) and self._may_be_derived(name):
+            yield _Schedule(WHOLE, is_hasty=True)
         if name in self._optional:
             yield _Schedule(OPTIONAL, longer=QUICK)
         elif adviser.is_draft or self._optional:
-            yield brief
+            yield evolve(brief, is_hasty=not self._optional)
         else:  # the spec's own lemmas may well be enough
             yield _Schedule(UNAIDED)
         with suppress(OutOfBudget):
@@ -278,7 +282,7 @@ class InductionProver:
         """True if none of the proofs depends on a dropped conjunct."""
         return {name for proof in proved for name in proof.condition.assumed} <= set(result.invariant)
 
-    def _try_to_derive(self, result: InductionResult, name: str) -> None:
+    def _try_to_derive(self, result: InductionResult, name: str, efforts: Sequence[Effort]) -> None:
         """Try to prove, without induction, that the other conjuncts imply this one.
 
         Other derived conjuncts are not assumed, since that could be circular.
@@ -287,7 +291,7 @@ class InductionProver:
         lemmas -= set(self._optional) - self._needed
         conditions = partial(self._conditions, result, without=name, guess=lemmas)
         (in_bounds,) = self._prove_each(
-            [conditions(self.claims.holds_in_state(name))], BRIEF if self._optional else QUICK
+            [conditions(self.claims.holds_in_state(name))], BRIEF if self._optional else efforts
         )
         if isinstance(in_bounds, str):
             return
@@ -319,63 +323,82 @@ class InductionProver:
         self, result: InductionResult, name: str, schedule: _Schedule
     ) -> tuple[str, str] | None:
         """Prove the claims of a conjunct that lack a valid proof. Return the first action that fails, and why."""
-        useful = {name}
-        for action in self._list_actions(name):
-            if (name, action) in result.proved and self._is_still_valid(result, result.proved[name, action]):
-                continue
-            claims, reason = self._encode_claims(name, action)
-            proved = []
-            guess = self.guesses.get((name, action))
-            with closing(
-                self._prove_claims(result, claims, useful if guess is None else guess, schedule)
-            ) as answers:
-                for answer in answers:
-                    if isinstance(answer, str):
-                        return action, answer
-                    proved.append(self._minimise(answer, useful.union(guess or ())))
-                    useful.update(proved[-1].condition.assumed)
-                    self._proofs[answer.condition.claim] = proved[-1]
-            if reason:
-                return action, reason
+        useful, failure = {name}, None
+        proofs: dict[str, list[ClaimProof]] = {}
+
+        def list_claims() -> Iterator[Claim]:
+            """Encode the next action while Z3 is busy with the last."""
+            nonlocal failure
+            for action in self._list_actions(name):
+                known = result.proved.get((name, action))
+                if known is None or not self._is_still_valid(result, known):
+                    claims, reason = self._encode_claims(name, action)
+                    proofs[action] = []
+                    if reason:
+                        failure = action, reason
+                        return
+                    yield from claims
+
+        with closing(self._prove_claims(result, list_claims(), useful, schedule)) as answers:
+            for action, answer in answers:
+                if isinstance(answer, str):
+                    failure = action, answer
+                    break
+                proof = self._minimise(answer, useful.union(self.guesses.get((name, action), ())))
+                useful.update(proof.condition.assumed)
+                proofs[action].append(proof)
+                self._proofs[answer.condition.claim] = proof
+        for action, proved in proofs.items():  # the answers came in this order
+            if failure is not None and action == failure[0]:
+                break
             result.proved[name, action] = proved
             seconds = sum(entry.seconds for entry in proved)
             self.session.settle(Obligation(name, action, "proved", seconds, ("z3",) if proved else ()))
-        return None
+        return failure
 
     def _prove_claims(
-        self, result: InductionResult, claims: Iterable[Claim], guess: Set[str], schedule: _Schedule
-    ) -> Generator[ClaimProof | str]:
-        """Yield proofs that cover the claims, or the reason for a failure. A claim is split only after it has failed.
+        self, result: InductionResult, claims: Iterable[Claim], useful: Set[str], schedule: _Schedule
+    ) -> Generator[tuple[str, ClaimProof | str]]:
+        """Yield proofs that cover the claims, or the reason for a failure, in order and each with its action.
 
-        Each query is built when its turn comes, and so starts with the hypotheses that earlier ones needed.
+        A claim is split only after it has failed. Each query is built when its turn comes, and so starts with the
+        hypotheses that earlier ones found `useful`.
         """
 
+        def guess(claim: Claim) -> Set[str]:
+            return self.guesses.get((claim.conjunct, claim.action), useful)
+
         def prove(some: Iterable[Claim], *, is_whole: bool) -> Iterator[tuple[Claim, ClaimProof | str]]:
-            unproved = []
-            for claim in some:
-                if claim in self._proofs and self._is_still_valid(result, [self._proofs[claim]]):
-                    yield claim, self._proofs[claim]
-                elif is_whole and claim in self._cases:
-                    yield claim, ""
-                else:
-                    unproved.append(claim)
-            conditions = (self._conditions(result, claim, guess=guess | self._needed) for claim in unproved)
-            if is_whole and not self._optional:
-                conditions = (each if len(each) < 2 else [each[0], each[-1]] for each in conditions)
-            with closing(self._prove_each(conditions, WHOLE if is_whole else schedule.efforts)) as answers:
-                yield from zip(unproved, answers, strict=True)
+            asked: deque[tuple[Claim, ClaimProof | None]] = deque()
+
+            def list_conditions(claim: Claim) -> list[Condition]:
+                known = self._proofs.get(claim)
+                asked.append((claim, known if known and self._is_still_valid(result, [known]) else None))
+                if asked[-1][1] is not None or (is_whole and claim in self._cases):
+                    return []
+                each = self._conditions(result, claim, guess=guess(claim) | self._needed)
+                return [each[0], each[-1]] if is_whole and not self._optional and len(each) > 1 else each
+
+            efforts = WHOLE if is_whole else schedule.efforts
+            with closing(self._prove_each(map(list_conditions, some), efforts)) as answers:
+                for answer in answers:
+                    claim, known = asked.popleft()
+                    yield claim, known or answer
 
         for claim, answer in prove(claims, is_whole=True):
             if isinstance(answer, ClaimProof):
-                yield answer
+                yield claim.action, answer
                 continue
             if claim not in self._cases:
                 self._cases[claim] = claim.split()
             for case, outcome in prove(self._cases[claim], is_whole=False):
                 if isinstance(outcome, str) and schedule.longer:
-                    yield self._try_harder(result, case, guess, schedule.longer) or outcome
+                    yield (
+                        claim.action,
+                        self._try_harder(result, case, guess(case), schedule.longer) or outcome,
+                    )
                 else:
-                    yield outcome
+                    yield claim.action, outcome
 
     def _try_harder(
         self, result: InductionResult, claim: Claim, guess: Set[str], efforts: Sequence[Effort]
@@ -476,7 +499,7 @@ class InductionProver:
 
         def is_impossible(action: str, taken: Formula) -> bool:
             strongest = self._conditions(result, Claim("taken", action, taken), guess=result.invariant)[:1]
-            (answer,) = self._prove_each([strongest], [Effort("triggers", SHORT)])
+            (answer,) = self._prove_each([strongest], HASTY)
             return isinstance(answer, ClaimProof)
 
         return tuple(
@@ -495,6 +518,6 @@ class InductionProver:
 
         def may_fail(claims: Sequence[Claim]) -> bool:
             with closing(self._prove_claims(result, claims, set(), _Schedule(QUICK))) as answers:
-                return any(isinstance(answer, str) for answer in answers)
+                return any(isinstance(answer, str) for _, answer in answers)
 
         result.bounds = tuple(text for text, claims in groups.items() if may_fail(claims))

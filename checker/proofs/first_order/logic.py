@@ -9,8 +9,9 @@ Invariants:
   variables have unique names (see `fresh`), so they are never captured.
 """
 
+import gc
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
-from functools import lru_cache, partial
+from functools import lru_cache
 from itertools import count
 from typing import Any
 from weakref import ref
@@ -20,24 +21,36 @@ from attrs import define, field
 from checker.lang.errors import InternalError
 from checker.proofs.first_order.polling import poll
 
+MAX_KEPT = 100_000
+"""With more instances than this, `forget_unused` is worth a full garbage collection."""
+
+_instances: dict[tuple[Any, ...], Any] = {}
+
 
 class _Interned(type):
     """Keeps one instance for equal arguments. Comparing and hashing formulas then takes no Python code at all."""
 
     def __init__(cls, *arguments: Any) -> None:
         super().__init__(*arguments)
-        cls._instances: dict[tuple[Any, ...], ref[Any]] = {}
         cls._defaults: tuple[Any, ...] = getattr(cls.__init__, "__defaults__", None) or ()  # type: ignore[misc]
         cls._arity = len(getattr(cls, "__match_args__", ()))
 
-    def __call__(cls, *key: Any) -> Any:
-        if len(key) < cls._arity:
-            key += cls._defaults[len(key) - cls._arity :]
-        known = cls._instances.get(key)
-        if known is None or (instance := known()) is None:
-            instance = super().__call__(*key)
-            cls._instances[key] = ref(instance, partial(cls._instances.pop, key))
+    def __call__(*key: Any) -> Any:
+        if len(key) <= (cls := key[0])._arity:
+            key += cls._defaults[len(key) - 1 - cls._arity :]
+        if (instance := _instances.get(key)) is None:
+            instance = _instances[key] = type.__call__(*key)
         return instance
+
+
+def forget_unused() -> None:
+    """Free the formulas of earlier proofs. A weak reference to each would take more memory than the formula."""
+    if len(_instances) > MAX_KEPT:
+        known = [*map(ref, _instances.values())]
+        _instances.clear()
+        gc.collect()
+        for each in filter(None, (reference() for reference in known)):
+            _instances[type(each), *(getattr(each, name) for name in each.__match_args__)] = each
 
 
 @define(eq=False)
@@ -141,10 +154,16 @@ class Quantified(Formula):
         self.negation = None
 
 
+_NO_VARIABLES = frozenset[Variable]()
+
+
 def _free(parts: Sequence[Term | Formula]) -> frozenset[Variable]:
-    if not parts:
-        return frozenset()
-    return parts[0].free if len(parts) == 1 else frozenset().union(*[part.free for part in parts])
+    """Return the free variables of all parts. Formulas share these sets where they can."""
+    free: frozenset[Variable] = _NO_VARIABLES
+    for part in parts:
+        if not part.free <= free:
+            free = part.free if free <= part.free else free | part.free
+    return free
 
 
 TRUE = Junction(True, ())

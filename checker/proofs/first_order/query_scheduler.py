@@ -18,8 +18,8 @@ from checker.proofs.session import Session
 from checker.proofs.solvers.stored_answers import compute_key, stored_answers
 from checker.proofs.solvers.z3_first_order import FirstOrderAnswer, FirstOrderQuery
 
-MAX_IN_FLIGHT = 3
-"""Maximum number of queries in flight: one more than two cores can run, because answers are consumed in order."""
+MAX_IN_FLIGHT, MAX_PER_CLAIM = 6, 2
+"""Maximum numbers of queries in flight. Answers are consumed in order, so a hard query must not leave the cores idle."""
 
 PARALLEL_AFTER = 2
 """After this many failed attempts at a claim, further attempts run in parallel."""
@@ -48,7 +48,7 @@ def prove_each(
                 yield outcome
             search = _next_search(searches, unstarted) if len(running) < MAX_IN_FLIGHT else None
             if search is not None:
-                running.extend(search.start_attempt())
+                running.extend(search.start_attempt() if search.is_ready else ())
             elif running:
                 search = running[0].search
                 search.finish_attempt(running[0])
@@ -98,7 +98,7 @@ class _Search:
         self._session = session
         self._signature = signature
         self._conditions = conditions
-        self._schedule = deque(schedule_attempts(len(conditions), efforts))
+        self._schedule = deque(schedule_attempts(len(conditions), efforts) if conditions else ())
         self._texts: dict[Key, str] = {}
         self._satisfiable: set[Key] = set()
         self._started = self._finished = 0
@@ -118,7 +118,9 @@ class _Search:
     @property
     def is_ready(self) -> bool:
         """True if another solver attempt at this claim can start."""
-        may_start = self._started == self._finished or self._finished >= PARALLEL_AFTER
+        may_start = self._started - self._finished < (
+            MAX_PER_CLAIM if self._finished >= PARALLEL_AFTER else 1
+        )
         return may_start and bool(self._schedule) and self._proved is None
 
     def start_attempt(self) -> list[_Attempt]:

@@ -4,12 +4,13 @@ Each query is bounded by Z3's resource limit (`rlimit`) instead of by time, so a
 answers. A timeout can also end a query, and is then reported as the reason.
 """
 
-import ctypes
 import weakref
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from ctypes import c_void_p
+from functools import partial
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.lang.errors import InternalError
 from checker.proofs.solvers.deadlines import SolverThread, Stopwatch
@@ -78,13 +79,11 @@ class FirstOrderQuery:
         self._watch = Stopwatch(timeout_s, stopped)
         self._pool, self._is_reusable = pool, False
         context = self._context = pool.idle.pop() if pool and pool.idle else z3.new_context()
-        self._solver: Address = z3.mk_simple_solver(context)
-        z3.solver_inc_ref(context, self._solver)
-        self._thread = SolverThread(self._check, lambda: z3.interrupt(context))
-        self._text, self._assumed = text, assumed
+        options = {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb, "mbqi": model_based}
+        self._thread = SolverThread(
+            partial(self._check, text, assumed, options), partial(z3.interrupt, context)
+        )
         try:
-            options = {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb, "mbqi": model_based}
-            z3.set_options(context, self._solver, **options, ctrl_c=False)
             self._thread.start()
         except BaseException:
             self.close()
@@ -92,23 +91,14 @@ class FirstOrderQuery:
 
     def answer(self) -> FirstOrderAnswer:
         """Wait for the answer, then close the query. Call this at most once."""
-        z3, context, solver = self._z3, self._context, self._solver
-        if not context:
+        if not self._context:
             raise InternalError("the query was used after it was closed")
         try:
-            (code, seconds), reason = self._thread.result(self._watch)
+            answer, reason = self._thread.result(self._watch)
             self._is_reusable = not reason
-            if code:
-                terms = z3.unsat_core(context, solver) if code < 0 else []
-                core = frozenset(self._terms[term] for term in terms)
-                return FirstOrderAnswer("sat" if code > 0 else "unsat", seconds, core=core)
-            message = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
-            why = reason or f"Z3 gave up: {_REASONS.get(message, message)}"
-            return FirstOrderAnswer(
-                "unknown", seconds, why, is_reproducible=not reason and message in _REASONS
-            )
+            is_cut = reason and answer.status == "unknown"
+            return evolve(answer, reason=reason, is_reproducible=False) if is_cut else answer
         except Z3Error as error:
-            self._is_reusable = False
             why = self._watch.reason_to_stop() or f"Z3 gave up: {error}"
             return FirstOrderAnswer("unknown", self._watch.seconds, why, is_reproducible=False)
         finally:
@@ -119,22 +109,31 @@ class FirstOrderQuery:
         """Interrupt Z3 if it is still running, and release its memory."""
         self._thread.stop()
         context, self._context = self._context, 0
-        if context:
-            self._z3.solver_dec_ref(context, self._solver)
-            if self._pool is not None and self._is_reusable:
-                self._pool.idle.append(context)
-            else:
-                self._z3.del_context(context)
+        if context and self._pool is not None and self._is_reusable:
+            self._pool.idle.append(context)
+        elif context:
+            self._z3.del_context(context)
 
-    def _check(self) -> tuple[int, float]:
-        """Return Z3's result code and the elapsed seconds. Parsing takes as long as most queries, so it is here too."""
-        self._z3.solver_from_string(self._context, self._solver, self._text.encode())
-        self._z3.raise_error(self._context)
-        self._terms = {_bool_constant(self._z3, self._context, name): name for name in self._assumed}
-        array = (ctypes.c_void_p * len(self._terms))(*self._terms)
-        code: int = self._z3.solver_check_assumptions(self._context, self._solver, len(array), array)
-        self._z3.raise_error(self._context)
-        return code, self._watch.seconds
+    def _check(self, text: str, assumed: Sequence[str], options: Mapping[str, int]) -> FirstOrderAnswer:
+        """Run in the solver's thread. Parsing, and releasing the solver, each take as long as most queries."""
+        z3, context = self._z3, self._context
+        solver = z3.mk_simple_solver(context)
+        z3.solver_inc_ref(context, solver)
+        try:
+            z3.set_options(context, solver, **options, ctrl_c=False)
+            z3.solver_from_string(context, solver, text.encode())
+            z3.raise_error(context)
+            terms = {_bool_constant(z3, context, name): name for name in assumed}
+            code = z3.solver_check_assumptions(context, solver, len(terms), (c_void_p * len(terms))(*terms))
+            z3.raise_error(context)
+            if code:
+                core = frozenset(map(terms.__getitem__, z3.unsat_core(context, solver) if code < 0 else ()))
+                return FirstOrderAnswer("sat" if code > 0 else "unsat", self._watch.seconds, core=core)
+            message = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
+            why = f"Z3 gave up: {_REASONS.get(message, message)}"
+            return FirstOrderAnswer("unknown", self._watch.seconds, why, is_reproducible=message in _REASONS)
+        finally:
+            z3.solver_dec_ref(context, solver)
 
 
 def _bool_constant(z3: Any, context: Address, name: str) -> Address:

@@ -39,6 +39,9 @@ _SIGNATURES = {
     "ast_vector_get": "pppu",
 }  # fmt: skip
 
+_SLOW = ("mk_context", "del_context", "solver_from_string", "solver_check_assumptions", "solver_dec_ref")
+"""The functions that release the interpreter's lock. Getting it back from a busy thread takes milliseconds."""
+
 
 class Z3Error(Exception):
     """Raised when Z3 reports an error, with Z3's message."""
@@ -52,7 +55,7 @@ class Library:
 
         for name, signature in _SIGNATURES.items():
             result, *arguments = (_C_TYPES[letter] for letter in signature)
-            prototype = ctypes.CFUNCTYPE(result, *arguments)
+            prototype = (ctypes.CFUNCTYPE if name in _SLOW else ctypes.PYFUNCTYPE)(result, *arguments)
             setattr(self, name, prototype(_address(getattr(z3core, f"Z3_{name}"))))
 
     def __getattr__(self, name: str) -> Callable[..., Any]:

@@ -1,11 +1,16 @@
 """What `prove` does first for node classes, and what it keeps for the next attempt."""
 
+import os
+
 import pytest
 
 from checker.api import prove_model as prove
+from checker.checking.plan.background import owning_process
+from checker.engine.search.options import CheckOptions
 from checker.library.discovery import find
 from checker.proofs.api import blank_result
 from checker.proofs.clusters import prover
+from checker.proofs.first_order import logic
 from checker.proofs.solvers.stored_answers import compute_key, storing_answers
 from checker.proofs.solvers.z3_first_order import FirstOrderQuery
 from checker.result.result import Evidence
@@ -93,3 +98,31 @@ def test_an_unfinished_search_for_deadlocks_is_a_note_unless_they_were_selected(
 def test_a_shallow_violation_is_found_before_any_abstraction(tmp_path, monkeypatch):
     monkeypatch.delattr(prover, "abstract_cluster")
     assert [prop.name for prop in prove(load(tmp_path, "wrong.py", "False")).violated] == ["has_a_cause"]
+
+
+@pytest.mark.parametrize("asked", ["True", "False", "len(self.peers) < 2"])
+def test_another_core_changes_no_verdict(tmp_path, monkeypatch, asked):
+    forks, fork, outcomes = [], os.fork, []
+    monkeypatch.setattr(os, "fork", lambda: forks.append(None) or fork())
+    for cores in (1, 2):
+        assert not forks
+        monkeypatch.setattr(CheckOptions, "threads", cores)
+        with owning_process(True):
+            result = prove(load(tmp_path, f"on_{cores}.py", asked), any_size=True)
+        outcomes.append(([(x.name, x.verdict) for x in result.properties], [*map(str, result.notes)]))
+    assert forks
+    assert outcomes[0] == outcomes[1]
+    assert result.holds is (asked == "True")
+
+
+def test_only_unused_formulas_are_forgotten(monkeypatch):
+    def build(name):
+        x = logic.fresh(logic.Sort("s", None))
+        return logic.forall([x], logic.holds(logic.Symbol(name, (x.sort,), None), x))
+
+    kept = build("kept")
+    build("dropped")
+    monkeypatch.setattr(logic, "MAX_KEPT", 0)
+    logic.forget_unused()
+    assert not any("dropped" in key for key in logic._instances)
+    assert build("kept") is kept
