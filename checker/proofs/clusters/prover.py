@@ -296,7 +296,7 @@ class _ClusterProver:
             first = self._first_search()
         if first is not None and self._refutes_goal(first):
             return result_of_violation(request, session, first)
-        return result or self._report(None)
+        return self._report(None) if result is None else result
 
     def _refutes_goal(self, search: Result | None) -> bool:
         return search is not None and any(prop.name in self._goals for prop in search.violated)
@@ -522,9 +522,13 @@ class _ClusterProver:
         names += [name for name in unconfirmed if name not in names]
         options = evolve(request.search, temporal=False)
         names += [DEADLOCK] if request.deadlock else []
-        if (first := self._first_search()) and not first.violated:  # what it says of a goal is no proof
-            decided |= {prop.name: prop for prop in first.properties if prop.name in names}
-        elif (searched := search_in_session(self._model, names, options, self._session)) is not None:
+        if (first := self._first_search()) is not None:  # what it says of a goal is no proof
+            found = first.violated if first.refuted else first.properties
+            decided |= {prop.name: prop for prop in found if prop.name in names}
+            # A deadlock has ended it before it could decide the others.
+            names = [name for name in names if DEADLOCK in first.refuted and name != DEADLOCK]
+            options = evolve(options, deadlock=False)
+        if (searched := search_in_session(self._model, names, options, self._session)) is not None:
             decided |= {prop.name: prop for prop in searched.properties}
         decided |= {name: prop for name, prop in unconfirmed.items() if decided.get(name)}
         blank = blank_result(request, self._session)

@@ -8,6 +8,7 @@ from checker.api import prove_model as prove
 from checker.checking.plan.background import owning_process
 from checker.engine.search.options import CheckOptions
 from checker.library.discovery import find
+from checker.proofs import any_size
 from checker.proofs.api import blank_result
 from checker.proofs.clusters import prover
 from checker.proofs.first_order import logic
@@ -67,7 +68,7 @@ def test_a_second_proof_asks_nothing_again_and_a_false_claim_gains_nothing(tmp_p
         counts.append(len(asked))
     assert counts[0] == counts[2] > counts[1] == 0
     with storing_answers(file):  # this claim is false only with three nodes, so the first search misses it
-        assert not prove(load(tmp_path, "wrong.py", "len(self.peers) < 2"), any_size=True).holds
+        assert prove(load(tmp_path, "wrong.py", "len(self.peers) < 2"), any_size=True).violated
 
 
 @pytest.mark.parametrize(
@@ -112,7 +113,7 @@ def test_another_core_changes_no_verdict(tmp_path, monkeypatch, asked):
         outcomes.append(([(x.name, x.verdict) for x in result.properties], [*map(str, result.notes)]))
     assert forks
     assert outcomes[0] == outcomes[1]
-    assert result.holds is (asked == "True")
+    assert result.exit_code == (asked != "True")
 
 
 def test_only_unused_formulas_are_forgotten(monkeypatch):
@@ -126,3 +127,15 @@ def test_only_unused_formulas_are_forgotten(monkeypatch):
     logic.forget_unused()
     assert not any("dropped" in key for key in logic._instances)
     assert build("kept") is kept
+
+
+def test_an_interruption_keeps_a_deadlock_that_was_found(tmp_path, monkeypatch):
+    once = 'def start(self) -> None:\n        self.set_timer("go")\n\n    @on_timer\n    def go(self)'
+    text = SPEC.replace("@on_request\n    def go(self, request: Go)", once).replace("on_request", "on_timer")
+    text = text.replace("ASKED", "True").replace("(request)", "(Go())").partition("    @final")[0]
+    (file := tmp_path / "stuck.py").write_text(text)
+    interrupts = []
+    monkeypatch.setattr(any_size, "cross_check", lambda *_, **__: interrupts.append(None))
+    result = prove(find(str(file))(), stopped=lambda: bool(interrupts))
+    assert interrupts
+    assert [prop.name for prop in result.violated] == ["deadlock_freedom"]
