@@ -2,8 +2,8 @@
 
 A *conjunct* is a property or lemma, identified by name. As in `checker.proofs.theory`, two are built in:
 `deadlock_freedom`, and `well_defined`, which says that no action or predicate raises. An action gives one
-claim for each path through it. If a step does not affect a conjunct, the formulas before and after are
-identical, and no claim is needed.
+claim for each path through it. No claim is needed if the step changes nothing that the conjunct
+reads (`footprints`), or if the formulas before and after are identical.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,6 +17,7 @@ from checker.engine.search.search import DEADLOCK
 from checker.lang.errors import InternalError
 from checker.lang.types import IntType
 from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.footprints import list_changed_fields, list_read_fields
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, neg, parts
 from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.shapes import within
@@ -75,6 +76,9 @@ class Claims:
         """Each state predicate, encoded in the pre-state."""
         self._steps: dict[str, Steps] = {}
         self._after: tuple[Record | None, dict[str, Formula]] = None, {}
+        self._reads: dict[str, set[str]] = {}
+        self._changed: dict[int, tuple[Record, set[str]]] = {}
+        """The changed fields of each successor by its id, which the entry keeps alive."""
         for conjunct in conjuncts:
             self.add(conjunct)
 
@@ -83,6 +87,7 @@ class Claims:
         if conjunct.kind == "lemma" and conjunct.name in (WELL_DEFINED, DEADLOCK, *self.refinements):
             raise InternalError(f"a lemma has the reserved name `{conjunct.name}`")
         self.predicates[conjunct.name] = conjunct
+        self._reads.pop(conjunct.name, None)
         if conjunct.kind != "step":
             try:
                 self.pre_state[conjunct.name] = self.model.encode(conjunct, self.model.state)
@@ -93,7 +98,7 @@ class Claims:
         """Return claims to which conjuncts can be added without affecting these."""
         other = copy(self)
         other.predicates, other.pre_state = dict(self.predicates), dict(self.pre_state)
-        other.unsupported, other._after = dict(self.unsupported), (None, {})
+        other.unsupported, other._after, other._reads = dict(self.unsupported), (None, {}), {}
         return other
 
     @property
@@ -114,7 +119,7 @@ class Claims:
     def hypothesis(self, name: str, after: Record | None = None) -> Formula:
         """Return the induction hypothesis for a conjunct: it holds in the pre-state, and in `after` if given."""
         before = self.pre_state[name].holds
-        if after is None:
+        if after is None or not self.may_affect(name, after):
             return before
         if self._after[0] is not after:  # consecutive claims often share a post-state
             self._after = after, {}
@@ -125,6 +130,14 @@ class Claims:
                 holds = self.model.encode(self.predicates[name], after).holds
                 cache[name] = conj((before, disj((neg(self._applies(name, after)), holds))))
         return cache[name]
+
+    def may_affect(self, name: str, successor: Record) -> bool:
+        """False if a state predicate reads nothing in which a successor differs from the pre-state."""
+        if name not in self._reads:
+            self._reads[name] = list_read_fields(self.predicates[name].body, self.model.machine.functions)
+        if id(successor) not in self._changed:
+            self._changed[id(successor)] = successor, set(list_changed_fields(self.model.state, successor))
+        return not self._changed[id(successor)][1].isdisjoint({"", *self._reads[name]})
 
     def _applies(self, name: str, successor: Record) -> Formula:
         """Return the condition under which a conjunct is claimed. A lemma may fail once a counter has overflowed."""
@@ -212,6 +225,8 @@ class Claims:
                 encoded = self.model.encode(predicate, self.model.state, step.successor)
                 context = conj((step.taken, self._changes(step)))
                 yield from _state_claim(name, action, context, encoded.violation, step.successor)
+                continue
+            if not self.may_affect(name, step.successor):
                 continue
             encoded = self.model.encode(predicate, step.successor)
             if encoded != self.pre_state[name]:
