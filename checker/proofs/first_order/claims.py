@@ -226,7 +226,7 @@ class Claims:
                 context = conj((step.taken, self._changes(step)))
                 yield from _state_claim(name, action, context, encoded.violation, step.successor)
                 continue
-            if not self.may_affect(name, step.successor):
+            if name in self.pre_state and not self.may_affect(name, step.successor):
                 continue
             encoded = self.model.encode(predicate, step.successor)
             if encoded != self.pre_state[name]:
