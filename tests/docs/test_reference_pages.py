@@ -23,6 +23,13 @@ from tests.specs.evidence import format_table, select
 FOLDER = ROOT / "docs" / "protocols"
 REFERENCES = {reference.spec: reference for reference in list_references()}
 ENTRIES = library()[0]
+LIMITS = {
+    "multi-paxos": "A new leader proposes the whole log again, with one round trip for each slot, so this file suits short logs.",
+    "reference-zab": "A follower that has missed one proposal gets the whole history again, so this file suits short histories.",
+    "reference-timestamp-store": "Even an idle replica keeps sending all of its data, so this file suits a few hundred keys at most.",
+}
+"""What grows with the data of a running reference. Its page opens with that."""
+
 GENERATED = re.compile(r"(<!-- generated -->\n).*?(<!-- end -->\n)", re.DOTALL)
 
 
@@ -72,10 +79,11 @@ def format_page(reference):
     spec, cls = reference.spec, find(reference.spec)
     rows = [[f"`{each.name}`", each.doc] for each in list_safety(spec)]
     rows += [[f"`{name}`", describe_goal(cls, name, goal)] for name, goal in list_goals(cls).items()]
+    limit = f"**Limit when it runs:** {LIMITS[spec]}\n\n" if spec in LIMITS else ""
     return f"""\
 # {reference.system}
 
-{inspect.getdoc(sys.modules[cls.__module__])}
+{limit}{inspect.getdoc(sys.modules[cls.__module__])}
 
 ## Check
 
