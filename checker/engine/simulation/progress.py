@@ -9,6 +9,7 @@ client waits for that node's reply, and sends another request only if the goal r
 
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from operator import is_
 from random import Random
 from typing import Any, NamedTuple
 
@@ -157,6 +158,8 @@ class _Ending(Ending):
         self._names = [cluster.names[node] for node in self.nodes]
         self._routine: dict[tuple[int, Any], tuple[Any, bool]] = {}  # for the last state of each node
         self._reset: set[tuple[Any, Any]] = set()  # running timers that a message has set again
+        self._waiting: tuple[Sequence[Taken], list[tuple[int, Any, Any]]] = (), []
+        """A prefix of the trace and its unanswered requests, so that each round reads only its own steps."""
         self.name = next(iter(progress.goals), "")
         self._max_in_flight = MAX_IN_FLIGHT + len(list_in_flight(cluster.world))
 
@@ -201,10 +204,12 @@ class _Ending(Ending):
 
     def _find_unanswered(self) -> Unmet | None:
         """Without ids, a node answers its requests in order. A crash ends the wait of its clients."""
-        cluster, waiting = self.cluster, list[tuple[int, Any, Any]]()
-        for number, step in enumerate(cluster.trace):
+        cluster, (seen, waiting) = self.cluster, self._waiting
+        if len(seen) > self.length or not all(map(is_, seen, cluster.trace)):
+            seen, waiting = (), []
+        for number, step in enumerate(cluster.trace[len(seen) :], len(seen)):
             if step.action == REQUEST:
-                waiting.append((number, step.arguments[0], step.arguments[1]))
+                waiting = [*waiting, (number, step.arguments[0], step.arguments[1])]
             for me, reply in (
                 (me, x.value) for me, effects in step.effects for x in effects if isinstance(x, Reply)
             ):
@@ -213,7 +218,9 @@ class _Ending(Ending):
                     answered if _find_id_field(cluster, reply) else answered[:1]
                 )  # a retry has the same id
                 waiting = [each for each in waiting if each not in answered]
-            waiting = [each for each in waiting if each[1] not in step.world.down]
+            if step.world.down:
+                waiting = [each for each in waiting if each[1] not in step.world.down]
+        self._waiting = list(cluster.trace), waiting
         for number, node, request in waiting:
             if node in self._names and isinstance(request, self._goal.requests or object):
                 return Unmet(self.name, f"{node} never answers the request {show(request)} of step {number}")
