@@ -67,7 +67,7 @@ def prove(path: Path, seed: int, cache: Path) -> Attempt:
     """Run one proof. Deadlock freedom is left out, because many of the protocols terminate."""
     options = ["--any-size", "--no-deadlock", "--seed", str(seed), "--timeout", str(LIMIT_S)]
     process = measured(
-        [sys.executable, "-m", "checker", "prove", path, *options, "--format", "json"],
+        [sys.executable, "-m", "checker", "prove", path, "--no-cache", *options, "--format", "json"],
         cwd=ROOT,
         env={"QUORATE_CACHE": str(cache / "compiled")},
         limit_s=KILL_S,

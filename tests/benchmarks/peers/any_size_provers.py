@@ -84,7 +84,7 @@ class Ours:
         options = [] if self.everything else ["--property", case.safety, "--no-deadlock"]
         options += ["--seed", str(seed), "--timeout", str(LIMIT_S), "--format", "json"]
         completed = measured(
-            [sys.executable, "-c", TIMED, "prove", case.spec, "--any-size", *options],
+            [sys.executable, "-c", TIMED, "prove", "--no-cache", case.spec, "--any-size", *options],
             cwd=ROOT,
             env={"QUORATE_CACHE": str(self.cache / "compiled")},
         )

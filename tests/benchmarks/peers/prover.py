@@ -63,7 +63,7 @@ class Proving:
         options += [word for name in self.properties for word in ("--property", name)]
         options += ["--seed", str(seed), "--timeout", str(LIMIT_S), "--format", "json"]
         completed = measured(
-            [sys.executable, "-m", "checker", "prove", self.spec, *options],
+            [sys.executable, "-m", "checker", "prove", self.spec, "--no-cache", *options],
             cwd=ROOT,
             env={"QUORATE_CACHE": str(cache / "compiled")},
         )
