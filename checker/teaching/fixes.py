@@ -21,6 +21,7 @@ from checker.engine.search.options import CheckOptions
 from checker.explorer.simulator import Simulator
 from checker.frontend.declared import Declaration
 from checker.lang.errors import CallError, SpecError, counted
+from checker.lang.goals import list_goals
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model
 from checker.library.constants import instantiate
@@ -111,10 +112,17 @@ def build_plan(exercise: Exercise) -> Plan:
             try:
                 model = instantiate(spec, size.assignments)
                 declaration = declare_after(model, exercise.steps) if exercise.steps else declare(model)
-                select(declaration, exercise.properties or None, True)
+                selection = select(declaration, exercise.properties or None, True)
             except CallError as error:
                 problem = error.problem
                 raise malformed_error(exercise.file, problem.what, problem.instead) from error
+        has_progress = exercise.allows or any(prop.kind == "sometimes" for prop in selection.properties)
+        if (goals := list_goals(spec)) and not (exercise.properties or has_progress):
+            raise malformed_error(
+                exercise.file,
+                f"the grader cannot check the goal `{min(goals)}`, so an answer that does nothing would pass",
+                "Add a `@sometimes` property to the spec, or give a trace in `allows`.",
+            )
         slot.append(Plan(Interface(exercise, spec), sizes))
     return slot[0]
 

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 from functools import cache, partial
+from inspect import isfunction
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -23,11 +24,12 @@ from checker.library.discovery import concrete_models, file_and_name, is_path, l
 from checker.result.result import Result
 from checker.teaching.answers import build_source, find_methods, find_starter_file, write_answer
 from checker.teaching.exercise import Exercise
-from checker.teaching.fixes import declare_after, list_sizes
+from checker.teaching.fixes import build_plan, declare_after, list_sizes
 from checker.teaching.grades import Grade
 from checker.teaching.grading import grade_source, validate_exercise
 from checker.teaching.limits import DEFAULT_LIMITS
 from checker.teaching.marking import grade_path
+from checker.teaching.node_methods import find_node_class, replace_methods
 from checker.tools.mutate.operators import Change, apply_changes, changes_in
 
 _OPPOSITES: dict[type[ast.AST], type[ast.AST]] = {
@@ -181,13 +183,23 @@ def _check_plainly(
 ) -> Result:
     file = folder / f"plain_{sum(1 for _ in folder.iterdir())}.py"
     file.write_text(source, encoding="utf-8")
-    beside = [str(Path(file_and_name(exercise.spec)[0]).resolve().parent)] if is_path(exercise.spec) else []
+    path, interface = Path(file_and_name(exercise.spec)[0]), build_plan(exercise).interface
+    beside = [str(path.resolve().parent)] if is_path(exercise.spec) else []
     sys.path.extend(beside)
     try:
-        cls = concrete_models(load_file(file))[-1]
+        module = load_file(file)
     finally:
         for entry in beside:
             sys.path.remove(entry)
+    if interface.owner is interface.spec:
+        cls = concrete_models(module)[-1]
+    else:  # the answer uses the messages of the module that it has imported, which is another copy of a user's file
+        spec = getattr(
+            sys.modules.get(path.stem) if beside else None, interface.spec.__name__, interface.spec
+        )
+        own = [x for x in vars(module).values() if isinstance(x, type) and x.__module__ == module.__name__]
+        methods = {name: y for x in own for name, y in vars(x).items() if isfunction(y) and "__" not in name}
+        cls = replace_methods(spec, find_node_class(spec, interface.owner.__name__), methods)
     model, budget = instantiate(cls, assignments), Budget(exercise.max_states)
     options = CheckOptions(
         properties=properties, keep_going=properties is None, engine="python", budget=budget

@@ -10,6 +10,7 @@ from checker.teaching.answers import build_source
 from checker.teaching.exercise import Exercise, read_exercise
 from checker.teaching.grading import grade_source, validate_exercise
 from checker.teaching.traces import build_shown_trace
+from checker.teaching.verification import verify_exercise
 
 SPEC = """
 from dataclasses import dataclass
@@ -153,3 +154,16 @@ def test_a_mistake_in_the_exercise_is_reported(exercise: Exercise, keys: dict, m
     with pytest.raises(CallError, match=message) as error:
         validate_exercise(evolve(exercise, **keys))
     assert error.value.problem.code == "exercise/malformed"
+
+
+def test_verifying_checks_an_accepted_mutant_of_a_handler_again(exercise: Exercise) -> None:
+    findings = list(verify_exercise(evolve(exercise, solution=SOLUTION)))
+    assert any("accepted, and it violates no property" in finding.text for finding in findings)
+    assert all(finding.ok for finding in findings)
+
+
+def test_a_goal_is_not_taken_for_a_progress_property(exercise: Exercise, tmp_path: Path) -> None:
+    text = SPEC.partition("    @sometimes")[0].replace("Constant, ", "Constant, Goal, ")
+    (spec := tmp_path / "served.py").write_text(f"{text}    serves = Goal.answers()\n")
+    with pytest.raises(CallError, match="cannot check the goal `serves`"):
+        validate_exercise(evolve(exercise, spec=str(spec), properties=(), allows=()))
