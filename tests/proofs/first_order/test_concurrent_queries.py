@@ -82,10 +82,16 @@ def summarise(answer: ClaimProof | str) -> tuple[str, int] | str:
 def test_answers_come_in_the_order_of_the_claims(monkeypatch: pytest.MonkeyPatch) -> None:
     """The order holds even if later claims are decided first."""
     script = Script({("a", 5): "unsat", ("b", 0): "unsat", ("c", 0): "sat", ("e", 1): "unsat"})
-    outcomes = [summarise(answer) for answer in answers(monkeypatch, script, "abcde")]
-    assert outcomes == [("a", 6), ("b", 1), NO_PROOF, "no steps are left", ("e", 2)]
-    assert len("abcde") <= script.most_open <= MAX_IN_FLIGHT
-    assert not script.open
+    outcomes = [summarise(answer) for answer in answers(monkeypatch, script, "abcdefg")]
+    assert outcomes == [
+        ("a", 6),
+        ("b", 1),
+        NO_PROOF,
+        "no steps are left",
+        ("e", 2),
+        *["no steps are left"] * 2,
+    ]
+    assert (script.most_open, script.open) == (MAX_IN_FLIGHT, set())
 
 
 def test_the_first_unsat_attempt_is_the_proof(monkeypatch: pytest.MonkeyPatch) -> None:
