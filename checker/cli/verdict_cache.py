@@ -66,7 +66,8 @@ class VerdictCache:
         if not self.key:
             return None
         try:
-            content = read_entry(self._file()) or b""
+            if (content := read_entry(self._file())) is None:
+                return None
             key, inputs, when, lowered, pickled = pickle.loads(content)  # noqa: S301 - the cache is trusted
             if key != self.key or not Dependencies(inputs).is_current():
                 return None

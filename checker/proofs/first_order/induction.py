@@ -239,8 +239,11 @@ class InductionProver:
                 del result.derived[name]
                 result.tried.discard(name)
             if name not in result.derived and name not in result.tried and self._may_be_derived(name):
-                result.tried.update(() if schedule.is_hasty else (name,))
-                self._try_to_derive(result, name, HASTY if schedule.is_hasty else QUICK)
+                if schedule.is_hasty:
+                    self._try_to_derive(result, name, HASTY)
+                else:
+                    result.tried.add(name)
+                    self._try_to_derive(result, name, BRIEF if self._optional else QUICK)
             if name in result.derived:
                 return
             failure = self._prove_inductive(result, name, schedule)
@@ -290,9 +293,7 @@ class InductionProver:
         lemmas = {other for other, predicate in self.claims.predicates.items() if predicate.kind == "lemma"}
         lemmas -= set(self._optional) - self._needed
         conditions = partial(self._conditions, result, without=name, guess=lemmas)
-        (in_bounds,) = self._prove_each(
-            [conditions(self.claims.holds_in_state(name))], BRIEF if self._optional else efforts
-        )
+        (in_bounds,) = self._prove_each([conditions(self.claims.holds_in_state(name))], efforts)
         if isinstance(in_bounds, str):
             return
         proofs = [self._minimise(in_bounds, {x for x in result.invariant if x not in self._optional})]
@@ -373,8 +374,10 @@ class InductionProver:
 
             def list_conditions(claim: Claim) -> list[Condition]:
                 known = self._proofs.get(claim)
-                asked.append((claim, known if known and self._is_still_valid(result, [known]) else None))
-                if asked[-1][1] is not None or (is_whole and claim in self._cases):
+                if known is not None and not self._is_still_valid(result, [known]):
+                    known = None
+                asked.append((claim, known))
+                if known is not None or (is_whole and claim in self._cases):
                     return []
                 each = self._conditions(result, claim, guess=guess(claim) | self._needed)
                 return [each[0], each[-1]] if is_whole and not self._optional and len(each) > 1 else each
@@ -392,13 +395,10 @@ class InductionProver:
             if claim not in self._cases:
                 self._cases[claim] = claim.split()
             for case, outcome in prove(self._cases[claim], is_whole=False):
+                retried = None
                 if isinstance(outcome, str) and schedule.longer:
-                    yield (
-                        claim.action,
-                        self._try_harder(result, case, guess(case), schedule.longer) or outcome,
-                    )
-                else:
-                    yield claim.action, outcome
+                    retried = self._try_harder(result, case, guess(case), schedule.longer)
+                yield claim.action, retried or outcome
 
     def _try_harder(
         self, result: InductionResult, claim: Claim, guess: Set[str], efforts: Sequence[Effort]
