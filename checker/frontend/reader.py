@@ -50,7 +50,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import MANUAL, CallError, Errors, SpecError
 from checker.lang.extensions import REPLACED, RecordSubstitutions, method_hints
 from checker.lang.guesses import Guesses, Observed, guesses_for
-from checker.lang.hints import Place, sort_sizes, substitute, type_arguments
+from checker.lang.hints import Place, memoize, sort_sizes, substitute, type_arguments
 from checker.lang.introspection import is_plain_class, is_record_class, own_annotations, signature
 from checker.lang.lazy_imports import resolve_lazy_imports
 from checker.lang.model import Model, Role, constants_of
@@ -99,7 +99,7 @@ def declare_lowered(model: object) -> Declaration:
             f"expected a model instance, got {description}",
             instead=f"{instead}, with other constants in the parentheses, as in check(Paxos(acceptors=3)).",
         )
-    resolve_lazy_imports()
+    _resolve_imports_once(type(model))
     errors = Errors()
     model = _lowered(model, errors)
     reader = Reader(model, errors)
@@ -107,6 +107,12 @@ def declare_lowered(model: object) -> Declaration:
     if declaration.adapter is None or not declaration.adapter.guesses or not reader.guesses.needs_probe:
         return declaration
     return probe(declaration, reader.guesses, reader.declaration)
+
+
+@memoize
+def _resolve_imports_once(_: type[Any]) -> None:
+    """A command declares a class dozens of times, and each scan visits every loaded module."""
+    resolve_lazy_imports()
 
 
 def declare_written(model: Model[Any], guesses: Guesses | None = None) -> Declaration:
