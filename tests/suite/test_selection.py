@@ -63,7 +63,7 @@ def test_last(): ...
 
 
 def run_pytest(
-    folder: Path, source: str, *options: str, required: str = ""
+    folder: Path, source: str, *options: str, required: str = "", long: str = ""
 ) -> subprocess.CompletedProcess[str]:
     """Run one test file under the project's own configuration."""
     suite = folder / "tests" / "suite"
@@ -75,15 +75,16 @@ def run_pytest(
     for name in ("pyproject.toml", "tests/conftest.py"):
         shutil.copy(ROOT / name, folder / name)
     (suite / "required.toml").write_text(required and f"claims = ['test_sample.py::{required}']")
+    (suite / "long.toml").write_text(long and f"passes = ['test_sample.py::{long}']")
     (folder / SAMPLE).write_text(source)
     command = [sys.executable, "-m", "pytest", "-q", *options]
     environment = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
 
-def list_selected(folder: Path, *options: str) -> list[str]:
-    lines = run_pytest(folder, TIERS, "--collect-only", *options, required="*[long]").stdout.splitlines()
-    return [line.partition("::test_")[2] for line in lines if "::" in line]
+def list_selected(folder: Path, *options: str, long: str = "") -> list[str]:
+    output = run_pytest(folder, TIERS, "--collect-only", *options, required="*[long]", long=long).stdout
+    return [line.partition("::test_")[2] for line in output.splitlines() if "::" in line]
 
 
 def test_every_test_is_in_one_tier_and_one_shard(tmp_path: Path) -> None:
@@ -91,6 +92,10 @@ def test_every_test_is_in_one_tier_and_one_shard(tmp_path: Path) -> None:
     assert list_selected(tmp_path, "-m", "slow") == ["tool", "sized[cheapest]", "sized[long]"]
     assert list_selected(tmp_path, "-m", "full", "--shard", "1/2") == ["sized[long too]"]
     assert list_selected(tmp_path, "-m", "full", "--shard", "2/2") == ["sized[second]", "sized[new]"]
+
+
+def test_a_long_test_is_in_the_slow_tier(tmp_path: Path) -> None:
+    assert list_selected(tmp_path, "-m", "slow and long", long="*[long too]") == ["sized[long too]"]
 
 
 @pytest.mark.parametrize("count", [1, 2, 8, 300])

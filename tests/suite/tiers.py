@@ -14,7 +14,7 @@ import pytest
 
 from tests.suite.durations import estimate_duration, load_durations, split_id
 
-REQUIRED = Path(__file__).with_name("required.toml")
+REQUIRED, LONG = Path(__file__).with_name("required.toml"), Path(__file__).with_name("long.toml")
 
 QUICK_SECONDS = 0.1
 """The limit for a case in the quick tier."""
@@ -41,19 +41,18 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     """Mark the tiers, let `-m` and `-k` select, and keep one shard of what is left."""
     durations = load_durations()
     seconds = {item.nodeid: estimate_duration(durations, item.nodeid) for item in items}
-    required, unmatched = find_required(list(seconds))
-    if unmatched and config.getoption("--no-skips") and config.args_source == config.ArgsSource.TESTPATHS:
-        raise pytest.UsageError(
-            f"{REQUIRED} names no collected test with {unmatched}: write FILE::TEST, without tests/"
-        )
-    in_ci = required | find_affordable(seconds)
+    is_whole = config.getoption("--no-skips") and config.args_source == config.ArgsSource.TESTPATHS
+    required, long = (find_listed(file, list(seconds), is_whole=is_whole) for file in (REQUIRED, LONG))
+    in_ci = required | long | find_affordable(seconds)
     for item in items:
-        if item.get_closest_marker("slow") or item.get_closest_marker("full"):
+        if any(map(item.get_closest_marker, ("slow", "long", "full"))):
             raise pytest.UsageError(
                 f"{item.nodeid} sets its own tier: remove the marker, and use --store-durations"
             )
         if seconds[item.nodeid] >= QUICK_SECONDS or item.get_closest_marker("external"):
             item.add_marker("slow" if item.nodeid in in_ci else "full")
+            if item.nodeid in long:
+                item.add_marker("long")
     config.hook.pytest_deselected(items=list(filterfalse(is_for_this_python, items)))
     items[:] = filter(is_for_this_python, items)
     yield
@@ -68,20 +67,24 @@ def is_for_this_python(item: pytest.Item) -> bool:
     return all(mark.args == (sysconfig.get_python_version(),) for mark in item.iter_markers("python"))
 
 
-def find_required(tests: list[str]) -> tuple[set[str], list[str]]:
-    """Return the tests that required.toml names, and its patterns that name none."""
+def find_listed(file: Path, tests: list[str], *, is_whole: bool) -> set[str]:
+    """Return the tests that a file names. If the collection `is_whole`, each of its patterns must name one."""
     by_file = defaultdict(list)
     for test in tests:
         by_file[test.partition("::")[0]].append(test)
-    required, unmatched = set(), []
-    for patterns in tomllib.loads(REQUIRED.read_text("utf-8")).values():
+    listed, unmatched = set(), []
+    for patterns in tomllib.loads(file.read_text("utf-8")).values():
         for pattern in patterns:
             regex = re.compile(re.escape(f"tests/{pattern}").replace(r"\*", ".*") + r"($|::|\[)")
             matches = set(filter(regex.match, by_file[f"tests/{pattern.partition('::')[0]}"]))
-            required |= matches
+            listed |= matches
             if not matches:
                 unmatched.append(pattern)
-    return required, unmatched
+    if unmatched and is_whole:
+        raise pytest.UsageError(
+            f"{file} names no collected test with {unmatched}: write FILE::TEST, without tests/"
+        )
+    return listed
 
 
 def find_affordable(seconds: dict[str, float]) -> set[str]:
