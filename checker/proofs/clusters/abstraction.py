@@ -12,6 +12,8 @@ The spec's own code could break the simulation by reading what differs, so its c
 - A restriction, such as a `may_fire` that waits for an empty network, is dropped, which only adds steps.
 - Any other step that depends on the difference is refused. A counter that the spec reads is kept.
 
+The compiler drops a branch that the guessed types rule out, so the analysis holds only for types that are no wider.
+
 This assumes the standard environment (`_require_conditions`), and that no bound prunes a step whose message is really
 lost (`lost_outputs`). `tests/proofs/clusters/test_simulation.py` checks the relation and the rule for properties.
 """
@@ -19,6 +21,7 @@ lost (`lost_outputs`). `tests/proofs/clusters/test_simulation.py` checks the rel
 import ast
 import types
 from collections.abc import Callable, Iterator, Mapping, Sequence, Set
+from contextlib import suppress
 from functools import cache
 from typing import Annotated, Any, cast
 
@@ -39,6 +42,7 @@ from checker.lang.bounds import Between, Provided
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.errors import CallError, SpecError
 from checker.lang.extensions import REPLACED
+from checker.lang.guesses import Outgrown
 from checker.lang.hints import type_arguments
 from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Role
@@ -59,6 +63,7 @@ from checker.proofs.clusters.environment import (
 )
 from checker.proofs.clusters.worlds import DeadlineWorld, PendingWorld, SentWorld
 from checker.proofs.first_order.free_constants import identifiers_in
+from checker.proofs.guessed_types import declare_like, share_guesses
 
 AnyCluster = Cluster[Any, Any, Any, Any, Any, Any, Any]
 
@@ -107,6 +112,16 @@ class Abstraction:
     ignored: frozenset[str]
     analysed: Declaration
 
+    def covers(self, declaration: Declaration) -> bool:
+        """True if the analysis holds for a declaration of the model. Otherwise the next analysis gets its types."""
+        with suppress(Outgrown):
+            share_guesses(self.analysed, declaration)
+        return self.is_current()
+
+    def is_current(self) -> bool:
+        """False once a guessed type has become wider than the one that was analysed."""
+        return self.analysed.adapter is None or self.analysed.adapter.is_current()
+
 
 def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstraction:
     """Return an abstraction that also has the counters which the spec reads. Raises Unsupported or SpecError."""
@@ -128,7 +143,7 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
     }
     removed = frozenset({*unused, *excluded, *_bypassed_overrides(model)})
     while True:
-        derived = declare(_derive(model, evolve(precision, counters=COUNTERS), removed))
+        derived = declare_like(_derive(model, evolve(precision, counters=COUNTERS), removed), declaration)
         program, obstacles = _compile(derived)
         excluded |= {name: why for name, why in obstacles.items() if name in marked}
         inexact = set(obstacles) if program is None else _inexact_restrictions(model, derived, program)

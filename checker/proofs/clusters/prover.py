@@ -369,6 +369,8 @@ class _ClusterProver:
         for precision in precisions:
             abstraction = coarsest if precision == coarsest.precision else self._abstract(precision)
             yield abstraction, precision == precisions[-1]
+            while not abstraction.is_current():
+                yield (abstraction := self._abstract(precision)), precision == precisions[-1]
 
     @restart_if_outgrown
     def _abstract(self, precision: Precision) -> Abstraction:
@@ -380,7 +382,7 @@ class _ClusterProver:
         return bool(why)
 
     def _attempt(self, abstraction: Abstraction, goals: Sequence[str]) -> Result | None:
-        """Return the result for an abstract model; None if it has an error, which the real one may not have."""
+        """Return the result for an abstract model; None if it is out of date, or has an error that the real one may lack."""
         try:
             return self._prove(abstraction, goals)
         except SpecError as error:
@@ -393,7 +395,7 @@ class _ClusterProver:
             return None
 
     @restart_if_outgrown
-    def _prove(self, abstraction: Abstraction, goals: Sequence[str]) -> Result:
+    def _prove(self, abstraction: Abstraction, goals: Sequence[str]) -> Result | None:
         session = self._session
         derived = evolve(declare_like(abstraction.model, abstraction.analysed), diagnostics=())
         names = [*goals, *(name + STUTTERING for name in goals if name + STUTTERING in names_of(derived))]
@@ -403,6 +405,8 @@ class _ClusterProver:
             return self._walks[key]
         if derived.adapter is not None and derived.adapter.guesses:
             derived.adapter.require_current()
+        if not abstraction.covers(derived):
+            return None
         selection = select(derived, names, deadlock=False)
         refined = prepare_refinements(derived, selection.refinements)
         request = evolve(

@@ -1,4 +1,4 @@
-"""The abstraction of a cluster with guessed types takes over the guesses that its analysis has made."""
+"""The abstraction of a cluster with guessed types takes over the guesses of the cluster."""
 
 from unittest.mock import Mock
 
@@ -36,4 +36,4 @@ def test_the_abstraction_is_not_probed_again(monkeypatch):
     monkeypatch.setattr(prover, "proof_for_any_size", stop)
     with pytest.raises(Reached):
         prove(Fresh(), any_size=True)
-    assert probes.call_count == 2  # the cluster, and the model that is analysed
+    assert probes.call_count == 1
