@@ -78,9 +78,11 @@ def run_proof(
 
     @restart_if_outgrown
     def widen() -> ProofRequest:
-        widened = require_lowered(model, "A proof")
-        _widen_guessed_types(widened, session, any_size=False)
-        return _build_request(widened, options, session)[0]
+        nonlocal declaration, request  # the caveats below must be those of the types that are proved
+        declaration = require_lowered(model, "A proof")
+        _widen_guessed_types(declaration, session, any_size=False)
+        request = _build_request(declaration, options, session)[0]
+        return request
 
     if isinstance(model, Cluster):
         result = prove_cluster(request, session, widen, any_size=any_size)

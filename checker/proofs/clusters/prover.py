@@ -349,16 +349,8 @@ class _ClusterProver:
             consuming = [False]
         else:
             consuming = [True] if fields else [False, True]
-        try:
-            self._session.begin("abstracting the network")
-            coarsest = self._abstract(Precision(consuming[0], has_deadlines="deadlines" in fields))
-        except Unsupported as reason:
-            raise SpecError(
-                CODE,
-                f"`{self._request.declaration.name}` cannot be proved for any number of messages: {reason}",
-                why="The proof replaces the network by a set of messages, which needs the environment of `Cluster`.",
-                instead=f"See the conditions in {MANUAL}/proofs-any-size.md, or prove it without --any-size.",
-            ) from None
+        self._session.begin("abstracting the network")
+        coarsest = self._abstract(Precision(consuming[0], has_deadlines="deadlines" in fields))
         counters = [set(), {"requests"}, {"crashes"}, COUNTERS] if self._any_size else [set(), COUNTERS]
         precisions = list(
             dict.fromkeys(
@@ -374,7 +366,15 @@ class _ClusterProver:
 
     @restart_if_outgrown
     def _abstract(self, precision: Precision) -> Abstraction:
-        return abstract_cluster(self._request.declaration, precision)
+        try:
+            return abstract_cluster(self._request.declaration, precision)
+        except Unsupported as reason:
+            raise SpecError(
+                CODE,
+                f"`{self._request.declaration.name}` cannot be proved for any number of messages: {reason}",
+                why="The proof replaces the network by a set of messages, which needs the environment of `Cluster`.",
+                instead=f"See the conditions in {MANUAL}/proofs-any-size.md, or prove it without --any-size.",
+            ) from None
 
     def _is_excluded(self, abstraction: Abstraction, name: str) -> bool:
         if why := abstraction.excluded.get(name.removesuffix(STEPS)):
@@ -399,14 +399,18 @@ class _ClusterProver:
         session = self._session
         derived = evolve(declare_like(abstraction.model, abstraction.analysed), diagnostics=())
         names = [*goals, *(name + STUTTERING for name in goals if name + STUTTERING in names_of(derived))]
-        if (key := (abstraction.precision, *names)) not in self._walks:  # they also widen the guessed types
-            self._walks[key] = self._walk(abstraction.model, names)
+        try:
+            if (key := (type(abstraction.model), *names)) not in self._walks:
+                self._walks[key] = self._walk(abstraction.model, names)  # it also widens the guessed types
+        except SpecError:
+            if abstraction.covers(derived):
+                raise
+        if not abstraction.covers(derived):
+            return None
         if self._walks[key].violated:
             return self._walks[key]
         if derived.adapter is not None and derived.adapter.guesses:
             derived.adapter.require_current()
-        if not abstraction.covers(derived):
-            return None
         selection = select(derived, names, deadlock=False)
         refined = prepare_refinements(derived, selection.refinements)
         request = evolve(

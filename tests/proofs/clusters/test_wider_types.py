@@ -1,7 +1,7 @@
-"""The abstraction of a cluster is analysed with the types of its proof, whatever short runs have guessed."""
+"""What a proof of a cluster relies on is decided with the types of that proof, whatever short runs have guessed."""
 
 import pytest
-from quorate import Evidence, prove
+from quorate import Evidence, SpecError, prove
 
 from checker.proofs.clusters import prover
 from tests.engine.network.oracle import load
@@ -49,3 +49,73 @@ def test_a_use_of_the_network_behind_an_unseen_string_counts(tmp_path, monkeypat
     monkeypatch.setattr(prover._ClusterProver, "_find_real_violation", lambda *_: None)
     model = load(tmp_path, LATE.format(threshold=threshold)).Spec()
     assert prove(model, any_size=True)["safe"].verdict.evidence is evidence
+
+
+def test_a_refusal_behind_an_unseen_string_is_an_error(tmp_path):
+    remembers = """
+    def remember(self, history, me, before, after):
+        return self.max_in_flight if after.mode == "late" else history
+
+    def begin_history(self):
+        return 0
+"""
+    text = LATE.format(threshold=5000).replace("[Counter]", "[Counter, int]").replace("any(True", "all(True")
+    with pytest.raises(SpecError, match=r"`remember` reads `self\.max_in_flight`"):
+        prove(load(tmp_path, text + remembers).Spec(), any_size=True)
+
+
+TICKS = """
+from dataclasses import dataclass
+from typing import Annotated, Literal
+from quorate import *
+
+class Node(Sort): ...
+
+@dataclass
+class Local:
+    ticks: Durable[Annotated[int, Between(0, 100)]] = 0
+    total: Durable[int] = 0
+
+@frozen
+class Base(Cluster[Node, Local, Literal["x"], Literal["t"], bool, None, str]):
+    nodes: Size[Node] = 1
+
+    def boot(self, me): return Local()
+    def start(self, me, node): return node, [SetTimer("t")]
+    def begin_history(self): return "fresh"
+    def request(self, me, node, command): return node, []
+    def receive(self, me, node, sender, message): return node, []
+
+@frozen
+class Grows(Base):
+    requests: int = 0
+
+    def timeout(self, me, node, timer):
+        return Local(min(node.ticks + 1, 100), node.total + (1000 if node.ticks == 100 else 0)), [SetTimer("t")]
+
+    @always
+    def safe(self, w): return all(n.total // 1000 < 50 for n in w.nodes.values())
+
+@frozen
+class Waits(Base):
+    def timeout(self, me, node, timer): return Local(1), [Send(me, "x"), SetTimer("t")]
+    def remember(self, history, me, before, after): return "used" if after.ticks else history
+    def may_fire(self, w, node, timer): return w.history != "used" or w.in_flight.total() == 0
+
+    @always
+    def safe(self, w): return all(w.nodes[p.sender].ticks == 1 for p in w.in_flight)
+"""
+
+
+def test_a_search_confirms_a_proof_that_assumes_a_cap(tmp_path, monkeypatch):
+    """Only the search for wider types reaches the cap, and the property fails beyond it."""
+    monkeypatch.setattr("checker.proofs.pipeline.WIDENING_STATES", 20)
+    monkeypatch.setattr("checker.frontend.probe.CALLS", 20)
+    assert (
+        prove(load(tmp_path, TICKS).Grows(), properties=["safe"])["safe"].verdict.evidence
+        is Evidence.VIOLATED
+    )
+
+
+def test_an_error_in_an_outdated_abstraction_does_not_rule_it_out(tmp_path):
+    assert "requests" in prove(load(tmp_path, TICKS).Waits(), any_size=True).proof.any_bound
