@@ -19,7 +19,7 @@ jobs:
         job: >-
           ${{ fromJSON(github.event_name == 'workflow_dispatch'
           && '["full-1", "full-2", "full-3", "full-4", "full-5", "full-6", "full-7", "full-8", "full-ray"]'
-          || '["readme", "lint", "slow-1", "slow-2", "slow-3", "slow-4", "wheel-3.14", "git-3.15", "long"]') }}
+          || '["readme", "lint", "slow-1", "slow-2", "slow-3", "slow-4", "slow-5", "wheel-3.14", "git-3.15", "long-1", "long-2", "long-3", "long-4"]') }}
     container:
       image: debian:13  # .ci/run installs Debian's packages, as root
       # --init reaps the nodes that tests kill, and some tests need ::1. The rest is for Ray's tests, which create namespaces (SYS_ADMIN),

@@ -63,7 +63,7 @@ def test_last(): ...
 
 
 def run_pytest(
-    folder: Path, source: str, *options: str, required: str = "", long: str = ""
+    folder: Path, source: str, *options: str, required: str = "", reason: str = "claims"
 ) -> subprocess.CompletedProcess[str]:
     """Run one test file under the project's own configuration."""
     suite = folder / "tests" / "suite"
@@ -74,16 +74,17 @@ def run_pytest(
         (suite / "durations.json").write_text(json.dumps({f"{SAMPLE}::test_sized": SIZES}))
     for name in ("pyproject.toml", "tests/conftest.py"):
         shutil.copy(ROOT / name, folder / name)
-    (suite / "required.toml").write_text(required and f"claims = ['test_sample.py::{required}']")
-    (suite / "long.toml").write_text(long and f"passes = ['test_sample.py::{long}']")
+    (suite / "required.toml").write_text(required and f"{reason} = ['test_sample.py::{required}']")
     (folder / SAMPLE).write_text(source)
     command = [sys.executable, "-m", "pytest", "-q", *options]
     environment = {**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
 
-def list_selected(folder: Path, *options: str, long: str = "") -> list[str]:
-    output = run_pytest(folder, TIERS, "--collect-only", *options, required="*[long]", long=long).stdout
+def list_selected(
+    folder: Path, *options: str, required: str = "*[long]", reason: str = "claims"
+) -> list[str]:
+    output = run_pytest(folder, TIERS, "--collect-only", *options, required=required, reason=reason).stdout
     return [line.partition("::test_")[2] for line in output.splitlines() if "::" in line]
 
 
@@ -94,8 +95,12 @@ def test_every_test_is_in_one_tier_and_one_shard(tmp_path: Path) -> None:
     assert list_selected(tmp_path, "-m", "full", "--shard", "2/2") == ["sized[second]", "sized[new]"]
 
 
-def test_a_long_test_is_in_the_slow_tier(tmp_path: Path) -> None:
-    assert list_selected(tmp_path, "-m", "slow and long", long="*[long too]") == ["sized[long too]"]
+@pytest.mark.parametrize(
+    ("reason", "long"),
+    [("claims", ["sized[long]", "sized[long too]"]), ("false_passes", ["sized[long]"]), ("never_long", [])],
+)
+def test_an_expensive_required_case_is_long(reason: str, long: list[str], tmp_path: Path) -> None:
+    assert list_selected(tmp_path, "-m", "slow and long", required="*[long*]", reason=reason) == long
 
 
 @pytest.mark.parametrize("count", [1, 2, 8, 300])

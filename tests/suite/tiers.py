@@ -14,13 +14,16 @@ import pytest
 
 from tests.suite.durations import estimate_duration, load_durations, split_id
 
-REQUIRED, LONG = Path(__file__).with_name("required.toml"), Path(__file__).with_name("long.toml")
+REQUIRED = Path(__file__).with_name("required.toml")
 
 QUICK_SECONDS = 0.1
 """The limit for a case in the quick tier."""
 
 CHEAP_SECONDS, FUNCTION_SECONDS = 0.3, 1.0
 """CI runs every cheap case, and then the next cheapest of each function, up to this total. Required tests come on top."""
+
+LONG_SECONDS = 2.0
+"""A required case that takes this long is left to the jobs `long-N`, with the exceptions of `find_long`."""
 
 OVERHEAD_SECONDS = 0.01
 
@@ -42,8 +45,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     durations = load_durations()
     seconds = {item.nodeid: estimate_duration(durations, item.nodeid) for item in items}
     is_whole = config.getoption("--no-skips") and config.args_source == config.ArgsSource.TESTPATHS
-    required, long = (find_listed(file, list(seconds), is_whole=is_whole) for file in (REQUIRED, LONG))
-    in_ci = required | long | find_affordable(seconds)
+    required = find_required(list(seconds), is_whole=is_whole)
+    in_ci, long = find_affordable(seconds).union(*required.values()), find_long(seconds, required)
     for item in items:
         if any(map(item.get_closest_marker, ("slow", "long", "full"))):
             raise pytest.UsageError(
@@ -67,24 +70,32 @@ def is_for_this_python(item: pytest.Item) -> bool:
     return all(mark.args == (sysconfig.get_python_version(),) for mark in item.iter_markers("python"))
 
 
-def find_listed(file: Path, tests: list[str], *, is_whole: bool) -> set[str]:
-    """Return the tests that a file names. If the collection `is_whole`, each of its patterns must name one."""
+def find_required(tests: list[str], *, is_whole: bool) -> dict[str, set[str]]:
+    """Return the tests that required.toml names, by reason. If the collection `is_whole`, each pattern must name one."""
     by_file = defaultdict(list)
     for test in tests:
         by_file[test.partition("::")[0]].append(test)
-    listed, unmatched = set(), []
-    for patterns in tomllib.loads(file.read_text("utf-8")).values():
+    required, unmatched = defaultdict(set), []
+    for reason, patterns in tomllib.loads(REQUIRED.read_text("utf-8")).items():
         for pattern in patterns:
             regex = re.compile(re.escape(f"tests/{pattern}").replace(r"\*", ".*") + r"($|::|\[)")
             matches = set(filter(regex.match, by_file[f"tests/{pattern.partition('::')[0]}"]))
-            listed |= matches
+            required[reason] |= matches
             if not matches:
                 unmatched.append(pattern)
     if unmatched and is_whole:
         raise pytest.UsageError(
-            f"{file} names no collected test with {unmatched}: write FILE::TEST, without tests/"
+            f"{REQUIRED} names no collected test with {unmatched}: write FILE::TEST, without tests/"
         )
-    return listed
+    return required
+
+
+def find_long(seconds: dict[str, float], required: dict[str, set[str]]) -> set[str]:
+    """Return the expensive required cases, except those that are `never_long`, and one of each test of a false pass."""
+    dearest_first = sorted(required["false_passes"], key=lambda test: (seconds[test], test), reverse=True)
+    cheapest = {split_id(test)[0]: test for test in dearest_first}
+    optional = set().union(*required.values()) - required["never_long"] - set(cheapest.values())
+    return {test for test in optional if seconds[test] >= LONG_SECONDS}
 
 
 def find_affordable(seconds: dict[str, float]) -> set[str]:
