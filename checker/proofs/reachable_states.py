@@ -16,16 +16,20 @@ from checker.result.result import Result
 
 
 def search_in_session(
-    model: Model[Any], names: Sequence[str], options: CheckOptions, session: Session
+    model: Model[Any],
+    names: Sequence[str],
+    options: CheckOptions,
+    session: Session,
+    seconds: float = SEARCH_S,
 ) -> Result | None:
     """Check the named properties as a stage of a proof. Return None if time runs out before there is a result."""
     session.begin("searching reachable states")
-    remaining_s = session.seconds_left(SEARCH_S)
+    remaining_s = session.seconds_left(seconds)
     if not names or session.out_of_budget():
         return None
     try:
         return search_reachable_states(
-            model, names, options, timeout_s=remaining_s or SEARCH_S, stopped=session.stopped
+            model, names, options, timeout_s=remaining_s or seconds, stopped=session.stopped
         )
     except SpecError as error:
         if error.problem.code != "run/unfinished":

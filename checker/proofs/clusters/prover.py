@@ -81,6 +81,9 @@ DETOUR_S, DETOUR_SHARE = 120.0, 0.5
 ONE_SIZE_S = 60.0
 """Time limit for the circuits of one size of node classes, after the proof for any size has failed."""
 
+WITNESS_S = 180.0
+"""Time limit for reaching the `sometimes` properties, if the first search has run out of time and all else is proved."""
+
 _UNKNOWN = Verdict(Evidence.UNKNOWN)
 _PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
 
@@ -528,7 +531,7 @@ class _ClusterProver:
             if prop.kind == "sometimes" or not (self._any_size or decided.get(prop.name))
         ]
         names += [name for name in unconfirmed if name not in names]
-        options = evolve(request.search, temporal=False)
+        options, seconds = evolve(request.search, temporal=False), SEARCH_S
         names += [DEADLOCK] if request.deadlock else []
         if (first := self._first_search()) is not None:  # what it says of a goal is no proof
             found = first.violated if first.refuted else first.properties
@@ -536,7 +539,10 @@ class _ClusterProver:
             # A deadlock has ended it before it could decide the others.
             names = [name for name in names if DEADLOCK in first.refuted and name != DEADLOCK]
             options = evolve(options, deadlock=False)
-        if (searched := search_in_session(self._model, names, options, self._session)) is not None:
+            is_proved = best is not None and self._proved_goals(best[1]).issuperset(self._goals)
+            if is_proved and first.stopped and not first.refuted:  # or a slow machine would lose the proof
+                names, seconds = [x.name for x in found if x.kind == "sometimes" and not x.holds], WITNESS_S
+        if (searched := search_in_session(self._model, names, options, self._session, seconds)) is not None:
             decided |= {prop.name: prop for prop in searched.properties}
         decided |= {name: prop for name, prop in unconfirmed.items() if decided.get(name)}
         blank = blank_result(request, self._session)

@@ -18,7 +18,7 @@ from checker.result.result import Evidence
 
 SPEC = """
 from dataclasses import dataclass
-from quorate import BaseNode, Durable, System, SystemState, always, final, frozen, on_message, on_request
+from quorate import BaseNode, Durable, System, SystemState, always, final, frozen, on_message, on_request, sometimes
 
 @dataclass(frozen=True)
 class Go: ...
@@ -94,6 +94,20 @@ def test_an_unfinished_search_for_deadlocks_is_a_note_unless_they_were_selected(
     assert result.verdict.evidence is Evidence.PROVED_ANY
     assert any("deadlock freedom is not proved" in note for note in result.notes)
     assert not prove(model, properties=["has_a_cause", "deadlock_freedom"]).holds
+
+
+def test_a_witness_beyond_the_first_search_is_sought_again(tmp_path, monkeypatch):
+    search = prover.search_in_session
+
+    def search_briefly(model, names, options, *rest):
+        is_first = "deadlock_freedom" in names
+        return search(model, names, options.with_budget(max_states=1) if is_first else options, *rest)
+
+    monkeypatch.setattr(prover, "search_in_session", search_briefly)
+    witness = "\n    @sometimes\n    def one_hears(self, w): return any(n.heard for n in w.nodes.values())\n"
+    (tmp_path / "deep.py").write_text(SPEC.replace("ASKED", "True") + witness)
+    result = prove(find(str(tmp_path / "deep.py"))(), any_size=True)
+    assert (result.has_passed, result["one_hears"].holds) == (True, True)
 
 
 def test_a_shallow_violation_is_found_before_any_abstraction(tmp_path, monkeypatch):
