@@ -42,6 +42,7 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked, marked_methods, owner_of, roles_in
 from checker.frontend.network_lemmas import proof_fields_in
 from checker.frontend.parameters import Signature, parameters_of
+from checker.frontend.per_class import once_per_class
 from checker.frontend.probe import probe
 from checker.frontend.processes import is_lowering_obstacle, is_lowering_optional
 from checker.lang import source
@@ -50,7 +51,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import MANUAL, CallError, Errors, SpecError
 from checker.lang.extensions import REPLACED, RecordSubstitutions, method_hints
 from checker.lang.guesses import Guesses, Observed, guesses_for
-from checker.lang.hints import Place, memoize, sort_sizes, substitute, type_arguments
+from checker.lang.hints import Place, sort_sizes, substitute, type_arguments
 from checker.lang.introspection import is_plain_class, is_record_class, own_annotations, signature
 from checker.lang.lazy_imports import resolve_lazy_imports
 from checker.lang.model import Model, Role, constants_of
@@ -109,7 +110,7 @@ def declare_lowered(model: object) -> Declaration:
     return probe(declaration, reader.guesses, reader.declaration)
 
 
-@memoize
+@once_per_class
 def _resolve_imports_once(_: type[Any]) -> None:
     """A command declares a class dozens of times, and each scan visits every loaded module."""
     resolve_lazy_imports()
