@@ -333,7 +333,7 @@ class _ClusterProver:
                 or (goals and best and set(goals) <= self._proved_goals(best[1]))
             ):
                 break
-        is_complete = best is not None and self._proved_goals(best[1]).issuperset(self._goals)
+        is_complete = best is not None and self._proves_all(best[1])
         violation = None if is_complete else self._find_real_violation({})
         if violation is None and not is_complete and self._refusal is None:
             seconds = None if self._session.timeout_s else LATE_S
@@ -463,6 +463,9 @@ class _ClusterProver:
             if name not in steps or name + STUTTERING in proved
         }
 
+    def _proves_all(self, result: Result) -> bool:
+        return self._proved_goals(result).issuperset(self._goals)
+
     def _describe_assumptions(self, abstraction: Abstraction) -> str:
         """Describe the steps that an abstraction has and the cluster lacks."""
         extras = ["messages may be reordered"] if self._model.fifo else []
@@ -539,7 +542,7 @@ class _ClusterProver:
             # A deadlock has ended it before it could decide the others.
             names = [name for name in names if DEADLOCK in first.refuted and name != DEADLOCK]
             options = evolve(options, deadlock=False)
-            is_proved = best is not None and self._proved_goals(best[1]).issuperset(self._goals)
+            is_proved = best is not None and self._proves_all(best[1])
             if is_proved and first.stopped and not first.refuted:  # or a slow machine would lose the proof
                 names, seconds = [x.name for x in found if x.kind == "sometimes" and not x.holds], WITNESS_S
         if (searched := search_in_session(self._model, names, options, self._session, seconds)) is not None:
@@ -621,8 +624,7 @@ class _ClusterProver:
             if failure.reachable
             else failure
             for failure in result.proof.failures
-            if not self._proved_goals(result).issuperset(self._goals)
-            or failure.conjunct not in names_of(self._request.declaration)
+            if not self._proves_all(result) or failure.conjunct not in names_of(self._request.declaration)
         )
         proof = evolve(result.proof, failures=failures)
         notes = [*blank.notes, *result.notes]
