@@ -42,8 +42,10 @@ def list_commands(group: click.Group, prefix: str = "") -> Iterator[list[str]]:
             yield [f"`{prefix}{name}`", command.get_short_help_str(limit=200)]
 
 
-def test_the_page_of_errors_has_every_code(request: pytest.FixtureRequest) -> None:
-    require_current(DOCS / "errors.md", "\n".join(map(format_codes, load_sections())), request)
+def test_the_page_of_errors_has_every_stop_reason_and_warning(request: pytest.FixtureRequest) -> None:
+    """These can change a verdict, and a script tests them. `quorate explain` also has the errors and the notes."""
+    sections = [section for section in load_sections() if section.severity in ("stop", "warning")]
+    require_current(DOCS / "errors.md", "\n".join(map(format_codes, sections)), request)
 
 
 def test_the_page_of_commands_has_every_summary(request: pytest.FixtureRequest) -> None:
