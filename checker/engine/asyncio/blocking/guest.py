@@ -89,6 +89,9 @@ class Guest:
         self._files: list[str] = []
         self._serials: dict[int, int] = {}
         sys.addaudithook(self._audit)
+        # A gateway's thread reads the program's stack. If the program ran meanwhile, a generator of the driver could
+        # yield and cut the stack off. So threads switch only where one of them blocks.
+        sys.setswitchinterval(SETUP_S)
         self.descriptors = Descriptors()
         # The sandbox exempts imports, whose threads could use the moments in which the limit is lifted.
         advice = "If the thread is a connection pool's, connect without a pool, also in `setup`."
