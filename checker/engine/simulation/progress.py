@@ -158,8 +158,7 @@ class _Ending(Ending):
         self._names = [cluster.names[node] for node in self.nodes]
         self._routine: dict[tuple[int, Any], tuple[Any, bool]] = {}  # for the last state of each node
         self._reset: set[tuple[Any, Any]] = set()  # running timers that a message has set again
-        self._waiting: tuple[Sequence[Taken], list[tuple[int, Any, Any]]] = (), []
-        """A prefix of the trace and its unanswered requests, so that each round reads only its own steps."""
+        self._calls: tuple[Sequence[Taken], list[tuple[int, Taken]]] = (), []
         self.name = next(iter(progress.goals), "")
         self._max_in_flight = MAX_IN_FLIGHT + len(list_in_flight(cluster.world))
 
@@ -202,17 +201,31 @@ class _Ending(Ending):
         first, second = (f"{self._names[index]} has {show(values[index])}" for index in (0, other))
         return Unmet(self.name, f"{first}, while {second}")
 
+    def _list_calls(self, start: int = 0) -> list[tuple[int, Taken]]:
+        """Return the numbered steps that concern clients: requests, replies and crashes. Each round reads only its own steps."""
+        trace, (seen, calls) = self.cluster.trace, self._calls
+        if len(seen) > len(trace) or not all(map(is_, seen, trace)):
+            seen, calls = (), []
+        calls += (
+            (number, step)
+            for number, step in enumerate(trace[len(seen) :], len(seen))
+            if step.action == REQUEST
+            or (number and step.world.down != trace[number - 1].world.down)
+            or _list_replies([step])
+        )
+        self._calls = list(trace), calls
+        return [each for each in calls if each[0] >= start]
+
+    def _list_requests(self, start: int = 0) -> list[Any]:
+        return [step.arguments[-1] for _, step in self._list_calls(start) if step.action == REQUEST]
+
     def _find_unanswered(self) -> Unmet | None:
         """Without ids, a node answers its requests in order. A crash ends the wait of its clients."""
-        cluster, (seen, waiting) = self.cluster, self._waiting
-        if len(seen) > self.length or not all(map(is_, seen, cluster.trace)):
-            seen, waiting = (), []
-        for number, step in enumerate(cluster.trace[len(seen) :], len(seen)):
+        cluster, waiting = self.cluster, list[tuple[int, Any, Any]]()
+        for number, step in self._list_calls():
             if step.action == REQUEST:
                 waiting = [*waiting, (number, step.arguments[0], step.arguments[1])]
-            for me, reply in (
-                (me, x.value) for me, effects in step.effects for x in effects if isinstance(x, Reply)
-            ):
+            for me, reply in _list_replies([step]):
                 answered = [each for each in waiting if each[1] == me and self._matches(each[2], reply)]
                 answered = (
                     answered if _find_id_field(cluster, reply) else answered[:1]
@@ -220,7 +233,6 @@ class _Ending(Ending):
                 waiting = [each for each in waiting if each not in answered]
             if step.world.down:
                 waiting = [each for each in waiting if each[1] not in step.world.down]
-        self._waiting = list(cluster.trace), waiting
         for number, node, request in waiting:
             if node in self._names and isinstance(request, self._goal.requests or object):
                 return Unmet(self.name, f"{node} never answers the request {show(request)} of step {number}")
@@ -258,7 +270,7 @@ class _Ending(Ending):
         try:
             self.pursue(find_unmet, submit)
         except Stuck:
-            if self._lacks_requests(self.nodes, start) and not _list_requests(cluster.trace[start:]):
+            if self._lacks_requests(self.nodes, start) and not self._list_requests(start):
                 raise _Excused from None
             raise
 
@@ -273,23 +285,23 @@ class _Ending(Ending):
         delay = DELAYS[(progress.seed % 2 + progress.failures[self.name]) % len(DELAYS)]
         seed = choice.random()
         has_rival = choice.random() < RIVALS
-        used = {identify_request(cluster, each) for each in _list_requests(cluster.trace)}
+        used = {identify_request(cluster, each) for each in self._list_requests()}
 
         def find_unmet() -> Unmet | None:
-            if not (requests := _list_requests(cluster.trace[start:])):
+            if not (requests := self._list_requests(start)):
                 return Unmet(self.name, f"no request is accepted {where}")
-            replies = self._list_replies(start)
+            replies = self._list_answers()
             if any(
                 not goal.function or cluster.evaluate(goal.function, each, returns=bool) for each in replies
             ):
                 return None
             return Unmet(
-                self.name, f"a new `{type(requests[-1]).__name__}` {where} {self._describe_replies(start)}"
+                self.name, f"a new `{type(requests[-1]).__name__}` {where} {self._describe_answers()}"
             )
 
         def submit(number: int) -> None:
-            requests = _list_requests(cluster.trace[start:])
-            if requests and not self._list_replies(start):
+            requests = self._list_requests(start)
+            if requests and not self._list_answers():
                 return
             nodes = self.random.sample(targets, len(targets))
             nodes.sort(key=lambda node: progress.unanswered[self.name, node])
@@ -312,8 +324,8 @@ class _Ending(Ending):
             ):
                 raise _Excused from None
             raise
-        request = _list_requests(cluster.trace[start:])[-1]
-        ids = [getattr(each, "id", None) for each in (request, *self._list_replies(start))]
+        request = self._list_requests(start)[-1]
+        ids = [getattr(each, "id", None) for each in (request, *self._list_answers())]
         if None not in ids and ids[0] not in ids[1:]:
             progress.mismatched = self.name
 
@@ -332,28 +344,21 @@ class _Ending(Ending):
         types = types if chosen is None else [type(chosen)]
         return ([command] for cls in types for command in self._draw_commands(node, cls, Random(seed)))
 
-    def _list_replies(self, start: int) -> list[Any]:
-        """Return what the client of the last request since `start` has heard."""
-        cluster, replies = self.cluster, list[Any]()
-        index = max(n for n in range(start, self.length) if cluster.trace[n].action == REQUEST)
-        asked, request = cluster.trace[index].arguments
-        for me, effects in (pair for step in cluster.trace[index:] for pair in step.effects):
-            replies += [each.value for each in effects if isinstance(each, Reply) and me == asked]
-        return [reply for reply in replies if self._matches(request, reply)]
+    def _list_last_call(self) -> list[Taken]:
+        """Return the last request, and the later steps that concern clients."""
+        steps = [step for _, step in self._list_calls()]
+        return steps[max(n for n, step in enumerate(steps) if step.action == REQUEST) :]
 
-    def _describe_replies(self, start: int) -> str:
-        if self._list_replies(start):
+    def _list_answers(self) -> list[Any]:
+        """Return what the client of the last request has heard."""
+        asked, request = (steps := self._list_last_call())[0].arguments
+        return [reply for me, reply in _list_replies(steps) if me == asked and self._matches(request, reply)]
+
+    def _describe_answers(self) -> str:
+        if self._list_answers():
             return "gets only replies that `where` rejects"
-        steps = self.cluster.trace[
-            max(n for n in range(start, self.length) if self.cluster.trace[n].action == REQUEST) :
-        ]
-        repliers = {
-            me
-            for step in steps
-            for me, effects in step.effects
-            for each in effects
-            if isinstance(each, Reply)
-        }
+        steps = self._list_last_call()
+        repliers = {me for me, _ in _list_replies(steps)}
         if steps[0].arguments[0] in repliers:
             return "gets no reply with its id"
         return "gets no reply from the node that was asked" if repliers else "gets no reply"
@@ -375,7 +380,8 @@ class _Ending(Ending):
         commands = [command for node in nodes for command in self._list_commands(node)]
         if not commands:
             return self._goal.kind == "answers"
-        used = [identify_request(cluster, command) for command in _list_requests(cluster.trace[:start])]
+        earlier = (step.arguments[-1] for step in cluster.trace[:start] if step.action == REQUEST)
+        used = [identify_request(cluster, command) for command in earlier]
         ids = {identify_request(cluster, command) for command in commands if _find_id_field(cluster, command)}
         is_unique = len(ids) > 1 or isinstance(cluster.instance.model, RecordingCluster)
         is_spent = {identify_request(cluster, command) for command in commands} <= set(used)
@@ -396,7 +402,7 @@ class _Ending(Ending):
     def _draw_commands(self, node: int, cls: type, random: Random) -> list[Any]:
         """Return a few commands of a type: new ones if there are any, and then some with larger values."""
         cluster = self.cluster
-        used = {identify_request(cluster, each) for each in _list_requests(cluster.trace)}
+        used = {identify_request(cluster, each) for each in self._list_requests()}
         every, spare = (
             [command for command in offer if type(command) is cls]
             for offer in (self._list_commands(node), cluster.instance.spare_commands)
@@ -438,7 +444,7 @@ class _Ending(Ending):
         cluster, name = self.cluster, self.cluster.names[node]
         length, world = self.length, cluster.world
         if has_rival and _find_id_field(cluster, command):
-            used = {identify_request(cluster, each) for each in (command, *_list_requests(cluster.trace))}
+            used = {identify_request(cluster, each) for each in (command, *self._list_requests())}
             rivals = (x for x in self._list_commands(node) if identify_request(cluster, x) not in used)
             rival = next((each for each in rivals if type(each) is type(command)), None)
             if (
@@ -535,8 +541,10 @@ class _Ending(Ending):
         ]
 
 
-def _list_requests(steps: Iterable[Taken]) -> list[Any]:
-    return [step.arguments[-1] for step in steps if step.action == REQUEST]
+def _list_replies(steps: Iterable[Taken]) -> list[tuple[Any, Any]]:
+    """Return each reply with the node that gives it."""
+    effects = (pair for step in steps for pair in step.effects)
+    return [(me, each.value) for me, own in effects for each in own if isinstance(each, Reply)]
 
 
 def _takes_requests(state: Any) -> bool:
