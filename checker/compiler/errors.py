@@ -1,7 +1,7 @@
 """Constructors for the compiler's diagnostics: unsupported Python and type errors.
 
 Each returns a `SpecError` that points at the expression, explains the problem and suggests a fix. The error
-codes are documented in docs/errors.md.
+codes are documented in checker/result/codes.toml.
 """
 
 import ast

@@ -26,7 +26,7 @@ from impl.cluster.toml_locations import locate_setting
 from impl.network.addresses import Address
 
 FILE = "cluster.toml"
-DOCS_HINT = f"{MANUAL}/running.md lists the valid settings."
+DOCS_HINT = f"{MANUAL}/operating.md lists the valid settings."
 
 
 @frozen
