@@ -94,9 +94,10 @@ def search_by_native_code(task: Task, *, checks_order: bool = True) -> Explored:
                     )
                 exploration = check_liveness(exploration, task.liveness, graph_source, graph)
             exploration = search.finalise(exploration)
-            notes += explain_escapes(
-                task.declaration, search.host, exploration.distinct, checks_order=not is_canonical
-            )
+            if task.options.explains:
+                notes += explain_escapes(
+                    task.declaration, search.host, exploration.distinct, checks_order=not is_canonical
+                )
     except Mismatch:
         if is_canonical:
             raise order_error(model.warnings[0].at) from None

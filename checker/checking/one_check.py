@@ -6,7 +6,7 @@ Follow-up checks, such as those with larger bounds, are the caller's job.
 """
 
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import cache
 from itertools import count
 from typing import Any
@@ -177,7 +177,7 @@ def _check(
     *given: Diagnostic,
     may_tabulate: bool = False,
 ) -> Result:
-    lints, notes = lint_warnings(declaration), given
+    lints, notes = lint_warnings(declaration) if options.explains else (), given
     orders = () if declaration.tabulation else list_order_warnings(declaration)
     warnings = (*lints, *orders)
     chosen = select_checkable(declaration, options)
@@ -214,7 +214,7 @@ def _check(
         temporal=temporal,
         liveness=liveness,
     )
-    with attach_error_trace(declaration, meter):
+    with attach_error_trace(declaration, meter) if options.explains else nullcontext():
         explored = explore_with_time_limits(task)
         limits = check_exactness(declaration, explored, meter.poll) if compare else ()
     if may_tabulate:
@@ -252,6 +252,7 @@ def _check(
         not_native=explored.not_native,
         sorts=explored.sorts,
         advice=options.advice,
+        explains=options.explains,
     )
 
 

@@ -74,12 +74,19 @@ def build_result(
     not_native: str | None = None,
     sorts: tuple[tuple[str, int], ...] = (),
     advice: bool = True,
+    explains: bool = True,
 ) -> Result:
     """Build the result of a search, with one verdict for each selected property.
 
     `notes`, `warnings` and `not_native` come from outside the exploration; see `Result`. `sorts` lists the
     sorts used for symmetry reduction, with their sizes.
     """
+    if not explains:
+        violations, reached = (
+            tuple(evolve(each, left_out="no trace was requested") for each in found)
+            for found in (exploration.violations, exploration.reached)
+        )
+        exploration = evolve(exploration, violations=violations, reached=reached)
     builder = _VerdictBuilder(declaration, exploration, mode)
     results = [builder.decide(prop) for prop in selected]
     if deadlock:

@@ -7,7 +7,7 @@ from typing import Any, Literal
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command
+from checker.cli.streams import Command, process
 
 
 @click.command("mutate", cls=Command, short_help="Test a spec's properties by mutating its actions.")
@@ -84,6 +84,7 @@ def command(
     Exit codes: 0 every mutant is killed or accepted, 2 error in the spec or the arguments, 3 a mutant
     survives or is undecided.
     """
+    from checker.checking.plan.background import owning_process
     from checker.cli.report_files import ReportFiles
     from checker.cli.watch import listening
     from checker.report.mutation import MutationReport, summary
@@ -105,7 +106,7 @@ def command(
         at_once=jobs,
         inherited=inherited,
     )
-    with on_cluster(ray), listening() as watch:
+    with on_cluster(ray), listening() as watch, owning_process(bool(process)):
         mutation = (check_vacuity if weaker else mutate)(request, _make_progress_callback(), watch.stopped)
     _clear_progress()
     files.write(MutationReport(mutation, verbose), f"{spec}: {summary(mutation)}")

@@ -10,6 +10,7 @@ from contextvars import ContextVar
 from multiprocessing import get_context
 from multiprocessing.synchronize import Event
 
+from checker.engine.reference import watchdog
 from checker.engine.search.ray_cluster import connect, disconnect
 from checker.installation.processes import environment
 
@@ -43,16 +44,21 @@ def side_by_side[T, R](
     inputs: Sequence[T],
     at_once: int,
     stopped: Callable[[], bool] | None = None,
+    *,
+    forks: bool = False,
 ) -> Iterator[R]:
     """Yield the function's result for each input, using `at_once` processes. Functions and data must be picklable.
 
     The function's second argument is a stop callback that turns true once `stopped` does. Running calls
     should then finish soon, and their results are still yielded; calls that have not started are skipped.
+    Workers that are `forks` start with this process's caches. That is safe only if no other thread holds a lock.
     """
+    if stopped is not None and stopped():
+        return
     if is_distributed():
         yield from _on_cluster(function, inputs, stopped)
         return
-    context = get_context("spawn")  # forking is unsafe while other threads are running
+    context = get_context("fork" if forks else "spawn")
     with ExitStack() as stack:
         # Workers and the resource tracker start as `python -c`, which would search the current folder first.
         with environment(PYTHONSAFEPATH="1"):
@@ -110,6 +116,7 @@ def _init_worker(stop_event: Event) -> None:
     import signal
 
     signal.signal(signal.SIGINT, signal.SIG_IGN)
+    watchdog.alive.clear()
     _stop_events.append(stop_event)
 
 

@@ -24,6 +24,7 @@ from checker.engine.search.budget import Progress, Watching
 from checker.frontend.reader import declare_written
 from checker.lang.errors import QuorateError
 from checker.lang.guesses import Snapshot
+from checker.lang.model import Model
 from checker.result.larger import WithLarger
 
 if TYPE_CHECKING:
@@ -43,6 +44,13 @@ def owning_process(is_owned: bool) -> Iterator[None]:
         yield
     finally:
         owns_process.reset(token)
+
+
+def may_fork(model: Model[Any]) -> bool:
+    """True if a fork can check a model. Code that needs the sandbox may import a module, which the cache of verdicts must learn of."""
+    with suppress(QuorateError):
+        return owns_process.get() and hasattr(os, "fork") and not declare_written(model).guard.needs_sandbox
+    return False
 
 
 NICENESS = 5
@@ -109,7 +117,8 @@ class Background:
         An outcome that `is_finding` ends the searches of a `preemptible` block.
         """
         self._jobs.append(job := _Job(stage, arguments, Snapshot(type(self.check.model))))
-        if not self._may_fork():
+        options = self.check.options
+        if options.threads == 1 or options.budget.memory_gib or not may_fork(self.check.model):
             return
         from multiprocessing import Pipe
 
@@ -181,18 +190,6 @@ class Background:
         if job.pid:
             with suppress(OSError):
                 _end_process(job.pid)
-
-    def _may_fork(self) -> bool:
-        """Code that needs the sandbox may import a module, which the cache of verdicts must learn of."""
-        options = self.check.options
-        if (
-            not (owns_process.get() and hasattr(os, "fork") and options.threads > 1)
-            or options.budget.memory_gib
-        ):
-            return False
-        with suppress(QuorateError):
-            return not declare_written(self.check.model).guard.needs_sandbox
-        return False
 
     def _wait(self, job: _Job) -> None:
         """Listen to all children until one has ended."""

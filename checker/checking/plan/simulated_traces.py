@@ -37,6 +37,9 @@ from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 MAX_SHORTENINGS, LONG_TRACE = 4, 200
 
+MAX_REPLAYED = 1000
+"""A longer trace is shortened even if it will not be shown. The network may keep all of its messages in every state."""
+
 GROUP_HINT = "if these nodes need not make progress on their own, say which must: see `connected=` of `Goal`."
 GUARD_HINT = (
     "if a guard only keeps the search finite, take its limit from a constant of the type `SearchBound[int]`."
@@ -74,7 +77,7 @@ class Reporter:
     def _shorten(
         self, instance: SimulatedModel, trace: Trace, attempt: Callable[[Trace, Trace], Trace | None]
     ) -> Trace:
-        return shorten(instance, trace, attempt) if self.shortens else trace
+        return shorten(instance, trace, attempt) if self.shortens or len(trace) > MAX_REPLAYED else trace
 
     def report(self, violation: Violated) -> Finding:
         """Return the result for a violated invariant or step property."""
@@ -205,6 +208,11 @@ class Reporter:
             if len(moves) < stall.healed:
                 raise Unconfirmed("The reference engine does not take the same steps.")
             (goal, reason), loop = stall.loop.last.unmet, stall.loop.start
+            evidence, doc = f"stuck after {counted(stall.healed - 1, 'step')}", progress.goals[goal].doc
+            violated = PropertyResult(goal, "temporal", doc, Verdict(Evidence.VIOLATED), evidence)
+            result = evolve(self._summarise(system.declaration, moves, (), ()), verdict=violated.verdict)
+            if not self.options.explains:
+                return evolve(result, properties=(violated,))
             start = f"after step {stall.healed - 1}" if stall.healed > 1 else "from the start"
             why = [
                 f"there are no faults {start}, and {', '.join(map(str, stall.connected))} stay connected, but {reason}",
@@ -218,13 +226,7 @@ class Reporter:
                     f"the steps from {loop} on repeat{'' if stall.loop.is_exact else ', with other numbers'}"
                 )
             hints = (*([GROUP_HINT] if len(stall.connected) < len(moves[0].state.nodes) else []), GUARD_HINT)
-            evidence = f"stuck after {counted(stall.healed - 1, 'step')}"
-            doc = progress.goals[goal].doc
-            violated = PropertyResult(
-                goal, "temporal", doc, Verdict(Evidence.VIOLATED), evidence, tuple(why), trace, hints
-            )
-            result = self._summarise(system.declaration, moves, (), ())
-            return evolve(result, verdict=violated.verdict, properties=(violated,))
+            return evolve(result, properties=(evolve(violated, why=tuple(why), trace=trace, hints=hints),))
 
         return self._build_result(model, steps, decide)
 
@@ -237,9 +239,8 @@ class Reporter:
         )
 
         sample = Sample(self.options.seed or 0, 1, len(trace) - 1, 0, len(trace[0].world.nodes))
-        if (
-            len(trace) > LONG_TRACE
-        ):  # its own values make better guesses than a probe, which is slow with such bounds
+        # Its own values make better guesses than a probe, which is slow with high bounds.
+        if len(trace) > LONG_TRACE or not self.options.explains:
             guesses = guesses_for(type(model), constants_of(model))
             guesses.absorb(_observe(trace[::-4]))
             guesses.needs_probe = False
@@ -281,6 +282,7 @@ class Reporter:
             engine="python",
             mode="check",
             deadlock=False,
+            explains=self.options.explains,
         )
         return evolve(result, notes=(Diagnostic(NoteCode.SHORTENED_WALK, text),), warnings=())
 

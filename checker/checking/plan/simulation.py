@@ -64,7 +64,7 @@ from checker.lang.goals import Goal, list_applicable_goals, list_goals
 from checker.lang.guesses import guesses_for
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, TooManyValues, constants_of, listing_at_most
-from checker.lang.node_handlers import TIME_LEMMA
+from checker.lang.node_handlers import TIME_LEMMA, parts_of
 from checker.lang.wrappers import as_written
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.result.larger import Sample, WithLarger
@@ -99,8 +99,8 @@ class Subject:
 class Simulation:
     """Simulates a model for the named invariants and for `goals`. It may change the constants that are `free`.
 
-    A counterexample that needs more crashes than the spec declares is only a note. A caller that shows no trace
-    saves most of the time with `shortens=False`.
+    A counterexample that needs more crashes than the spec declares is only a note. Without the option `explains`, an
+    exception ends the runs at once, and a counterexample keeps the bounds that are free.
     """
 
     def __init__(
@@ -110,10 +110,8 @@ class Simulation:
         goals: Mapping[str, Goal],
         options: CheckOptions,
         free: bool | Collection[str],
-        *,
-        shortens: bool = True,
     ) -> None:
-        self._shortens = shortens
+        self._shortens = options.explains or not parts_of(type(model))
         self._model, self._names, self._selected, self._options = model, names, dict(goals), options
         # An ending pursues the goals in turn, and one may need the requests of another. So all are pursued, or a verdict
         # would depend on the selection.
@@ -394,7 +392,7 @@ class Simulation:
             instance.spare_commands = ()
         for each in (instance, other) if commands else ():
             each.limit_commands(commands)
-        return Runs(instance, other, goals, lemmas, in_place=self._in_place)
+        return Runs(instance, other, goals, lemmas, in_place=self._in_place, explains=self._options.explains)
 
     def _instantiate(self, model: Model[Any], without: Collection[str] = ()) -> SimulatedModel:
         declaration = declare_written(model, deepcopy(guesses_for(type(model), constants_of(self._model))))
@@ -490,9 +488,8 @@ class Simulation:
 
     def _start_report(self, subject: Subject) -> Reporter:
         declared = self._get_declared(subject.setting)
-        least = {
-            name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *self._bounds.uses)
-        }
+        bounds = (name for name in self._bounds.uses if self._options.explains or name not in self._free)
+        least = {name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *bounds)}
         return Reporter(self._model, subject.runs.instance, least, self._free, self._options, self._shortens)
 
     def _warn_of_broken_proof(self, subject: Subject) -> None:

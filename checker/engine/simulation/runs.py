@@ -110,6 +110,7 @@ class Runs:
     """The runs of an `instance`. `duplicating` is the same with duplicates, or else the instance itself.
 
     The first real trace to a false lemma is kept in `broken`, and the first to an exception in `error`.
+    If it `explains`, more runs look for a violation near that exception.
     """
 
     def __init__(
@@ -120,7 +121,9 @@ class Runs:
         lemmas: Sequence[Property],
         *,
         in_place: bool,
+        explains: bool = True,
     ) -> None:
+        self._explains = explains
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
         schedulers = find_schedulers()  # before any run enters the sandbox
         self._watch = Watch(instance) if in_place and schedulers else None
@@ -311,7 +314,7 @@ class Runs:
     def _follow_up(self, instance: SimulatedModel, violation: Violated, random: Random) -> Violated | None:
         """Return a violation if it is real. After an exception, look for one nearby."""
         try:
-            if violation.name.startswith(RAISES):
+            if violation.name.startswith(RAISES) and self._explains:
                 if self._watch is not None:  # a long run has used up the requests that the branches need
                     focused = instance.focus(violation.name, instance.properties)
                     violation.trace = [

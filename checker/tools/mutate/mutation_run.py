@@ -11,6 +11,7 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
+from checker.checking.plan.background import may_fork
 from checker.checking.plan.simulation import can_simulate
 from checker.checking.selection import select
 from checker.compiler.ir.program import RUNNING_MUTANT
@@ -29,6 +30,7 @@ from checker.library.imports import ROOT
 from checker.library.manifest import Expected, instances
 from checker.result.mutation import SURVIVES, InheritedCoverage, MutantResult, Mutation, MutationTarget
 from checker.tools.diff.git_files import changed_files, repository_of
+from checker.tools.diff.in_place import list_processes
 from checker.tools.mutate.baseline import (
     Accepted,
     find_stale,
@@ -376,7 +378,9 @@ def _results[T](
     ]
     at_once = request.at_once or os.cpu_count() or 1
     if is_distributed() or (at_once > 1 and len(tasks) > 1):
-        yield from side_by_side(run, tasks, at_once, stopped)
+        cls = _loaded(request.spec)
+        forks = not list_processes(cls) and may_fork(cls(**reference.constants))
+        yield from side_by_side(run, tasks, at_once, stopped, forks=forks)
         return
     for task in tasks:
         if stopped():

@@ -15,7 +15,7 @@ import re
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
 from attrs import evolve, frozen
@@ -35,12 +35,11 @@ from checker.frontend.reader import declare_lowered, declare_written, has_proces
 from checker.lang.errors import InternalError, QuorateError, SpecError
 from checker.lang.goals import list_applicable_goals
 from checker.lang.model import Model, constants_of
-from checker.lang.node_handlers import parts_of
 from checker.result.diagnostics import StopReason
 from checker.result.mutation import Fate, MutantResult
 from checker.result.result import Result
 from checker.tools.mutate.mutant_schema import SavedGuesses, save_guesses, with_guesses
-from checker.tools.mutate.mutants import Mutant, applied
+from checker.tools.mutate.mutants import Mutant, applied, mutated
 
 SPARE_STATES = 1_000
 """Extra states added to each mutant's budget, because the original may be tiny."""
@@ -138,6 +137,19 @@ def check_mutant(
     if budget.is_over or (stopped is not None and stopped()):
         return tried(mutant, "undecided", note="there was no time left")
     constants = reference.constants
+    search = partial(_search_mutant, mutant, reference, properties, stopped)
+
+    def compare(outcome: MutantResult) -> MutantResult:
+        # A mutation in place changes the original too. With guessed types, equal programs prove nothing.
+        is_comparable = reference.is_requested and not mutant.in_place and reference.guesses is None
+        if outcome.fate != "same states" or not is_comparable:
+            return outcome
+        is_same = is_same_program(cls(**constants), mutated(cls, [mutant])(**constants))
+        return tried(mutant, "same program") if is_same else outcome
+
+    if among is not None and reference.is_native:
+        model = with_guesses(among[0](**constants, **{RUNNING_MUTANT: among[1]}), reference.guesses)
+        return compare(search(model, budget, is_compiled=True))
     with applied(cls, mutant) as mutant_cls:
         model = with_guesses(mutant_cls(**constants), reference.guesses)
         try:
@@ -145,12 +157,7 @@ def check_mutant(
         except SpecError as error:
             obstacle = error.problem.what
         else:
-            outcome = _search_mutant(model, mutant, reference, properties, budget, stopped, among)
-            # A mutation in place changes the original too.
-            is_comparable = reference.is_requested and not mutant.in_place
-            if outcome.fate == "same states" and is_comparable and is_same_program(cls(**constants), model):
-                return tried(mutant, "same program")
-            return outcome
+            return compare(search(model, budget))
     if not mutant.in_place:
         return tried(mutant, "undecided", note=f"internal error in the generated mutant: {obstacle}")
     killed = _run_unlowered(cls, mutant, reference, properties, evolve(budget, engine="asyncio"), stopped)
@@ -158,23 +165,20 @@ def check_mutant(
 
 
 def _search_mutant(
-    model: Model[Any],
     mutant: Mutant,
     reference: ReferenceRun,
     properties: Sequence[str] | None,
-    budget: MutationLimits,
     stopped: Callable[[], bool] | None,
-    among: tuple[type[Any], int] | None,
+    model: Model[Any],
+    budget: MutationLimits,
+    *,
+    is_compiled: bool = False,
 ) -> MutantResult:
+    if reference.is_run:
+        budget = evolve(budget, engine="asyncio")
+    elif reference.distinct <= SMALL_STATES and budget.engine == "auto" and not is_compiled:
+        budget = evolve(budget, engine="python")
     try:
-        is_compiled = False
-        if reference.is_run:
-            budget = evolve(budget, engine="asyncio")
-        elif among is not None and reference.is_native:
-            selected = among[0](**reference.constants, **{RUNNING_MUTANT: among[1]})
-            model, is_compiled = with_guesses(selected, reference.guesses), True
-        elif reference.distinct <= SMALL_STATES and budget.engine == "auto":
-            budget = evolve(budget, engine="python")
         result = _check(model, properties, budget, reference.distinct, stopped, skips_trial=is_compiled)
     except SpecError as error:
         is_our_limit = reference.is_run and error.problem.code not in KILLING_ERRORS
@@ -245,11 +249,10 @@ def simulate(
     """Return a counterexample that the simulator finds, with any constants. Raises SpecError."""
     goals, watchdog = list_applicable_goals(model), Watchdog(budget.left_s, stopped)
     invariants = properties or [prop.name for prop in declare_written(model).properties]
-    options = CheckOptions(properties=invariants, budget=Budget(timeout_s=budget.left_s), stopped=watchdog)
+    limit = Budget(timeout_s=budget.left_s)
+    options = CheckOptions(properties=invariants, budget=limit, stopped=watchdog, explains=False)
     goals = {name: goal for name, goal in goals.items() if not properties or name in properties}
-    simulation = Simulation(
-        model, invariants, goals, options, constants_of(model), shortens=not parts_of(type(model))
-    )
+    simulation = Simulation(model, invariants, goals, options, constants_of(model))
     with suppress(OutOfBudget):
         return watchdog.run(lambda: simulation.run(MUTANT_STEPS))
     return None
@@ -309,6 +312,8 @@ def _check(
         engine=budget.engine,
         stopped=watchdog,
         advice=False,  # it would declare and probe smaller instances of each mutant
+        witnesses=False,
+        explains=distinct is None,  # the original may have a mistake to report
         skips_trial=skips_trial,  # with engine="native", an obstacle would count as a kill
     )
     return watchdog.run(lambda: check_with_recheck(model, options))

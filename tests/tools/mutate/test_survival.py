@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
+from checker.checking.plan import simulated_traces
 from checker.lang.errors import CallError
 from checker.library.discovery import load_file
 from checker.report.mutation import summary
@@ -15,7 +16,14 @@ from checker.tools.mutate.changed_lines import changed_lines
 from checker.tools.mutate.mutants import Mutant, mutants_of
 from checker.tools.mutate.mutation_run import MutationRequest, mutate
 from checker.tools.mutate.operators import OFF_BY_ONE, REMOVE_CONDITION
-from checker.tools.mutate.survival import MutationLimits, check_mutant, check_reference
+from checker.tools.mutate.survival import (
+    MutationLimits,
+    ReferenceRun,
+    check_mutant,
+    check_reference,
+    simulate_mutant,
+)
+from specs.reference.cas_counter import ReferenceCasCounter
 
 TURNS = load_file(Path(__file__).parents[1] / "diff" / "turns.py")
 
@@ -176,3 +184,25 @@ def test_only_changed_lines_are_mutated(tmp_path: Path) -> None:
     assert [(mutant.text, mutant.by) for mutant in result.tried] == [
         ("len(room.inside) == 1 - 1", ("never_two",))
     ]
+
+
+@pytest.mark.parametrize(
+    ("text", "instead", "killer"),
+    [("m.swapped", "False", "serves"), ("self.pending is not None", "True", "error action/raises")],
+    ids=["endless retries", "exception"],
+)
+def test_a_simulated_mutant_is_killed_without_a_long_replay_or_an_explanation(
+    monkeypatch, text, instead, killer
+):
+    """The client that retries for ever has a trace of 6,000 steps, whose states keep all of its messages."""
+    observe = simulated_traces._observe
+
+    def observe_short(trace):
+        assert len(trace) < 2 * simulated_traces.MAX_REPLAYED
+        return observe(trace)
+
+    monkeypatch.setattr(simulated_traces, "_observe", observe_short)
+    monkeypatch.setattr(simulated_traces, "trace_of", None)
+    mutant = next(x for x in mutants_of(ReferenceCasCounter) if (x.text, x.instead) == (text, instead))
+    reference = ReferenceRun({"max_in_flight": 1, "requests": 2}, frozenset(), 0, 0)
+    assert simulate_mutant(ReferenceCasCounter, mutant, reference, None, MutationLimits()).by == (killer,)
