@@ -40,6 +40,7 @@ from tests.benchmarks import (
     rechecks,
     reference_engine,
     running_raft,
+    running_references,
     slowdowns,
     stores,
     table,
@@ -72,6 +73,7 @@ SECTIONS = (
     "histories",
     "stores",
     "running-raft",
+    "running-references",
     "catch-up",
     "reference",
 )
@@ -299,6 +301,8 @@ def tables(section: str, args: argparse.Namespace) -> Iterator[str]:
             yield from stores.section(cache, runs=runs, quick=quick)
         case "running-raft":
             yield from running_raft.section(cache, runs=runs, quick=quick)
+        case "running-references":
+            yield from running_references.section(cache, runs=runs, quick=quick)
         case "catch-up":
             yield from catch_up.section(cache, runs=runs, quick=quick)
         case "reference":
