@@ -106,13 +106,13 @@ def record_names(root: Path) -> None:
     shown = {"quorate": set(dir(quorate)) & words}
     for module, imported in re.findall(r"from (specs\.[\w.]+) import (\([^)]*|[\w, ]+)", docs):
         shown.setdefault(module, set()).update(re.findall(r"(?<! as )\b(?!as\b)\w+", imported))
-    names, members = {}, {}
+    names, members = {}, json.loads((HERE / "members.json").read_text())  # earlier docs showed some others
     for module in sorted(shown):
         for name in sorted(shown[module]):
             value = getattr(__import__(module, fromlist=[name]), name)
             names.setdefault(module, {})[name] = list_arguments(value)
             if isinstance(value, type) and (known := words.intersection(list_members(value))):
-                members[f"{module}:{name}"] = sorted(known)
+                members[f"{module}:{name}"] = sorted(known.union(members.get(f"{module}:{name}", ())))
     save("names.json", names)
     save("members.json", members)
 

@@ -17,7 +17,7 @@ from impl.services.store.export_file import read
 from tests.released.test_stored import has_all_routes, quorate
 
 HERE = Path(__file__).parent
-RELEASES = ("3cd727d6", "1e4bb2c7", "73e5682e", "0.4.0")
+RELEASES = ("3cd727d6", "1e4bb2c7", "73e5682e", "0.4.0", "0.5.0")
 
 GET = ("kv get greeting", "hello")
 BALANCES = ("transfer", "30")
