@@ -133,6 +133,8 @@ class Simulation:
         self.ignored_requests: Collection[str] = ()
         """The names of classes of request that clients do not make."""
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
+        self.has_unconfirmed = False
+        """True if a finding that cannot be replayed has ended the runs of a setting."""
 
     def _choose_settings(self, settings: list[Setting]) -> list[Setting]:
         return add_second_string(settings, self._model, self._free)
@@ -465,7 +467,12 @@ class Simulation:
         except Unconfirmed as reason:
             text = f"{what} in a simulated run that cannot be replayed. {reason}"
             self._diagnostics[name] = Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text)
-            subject.is_done = True
+            if (
+                name.startswith(RAISES) and not self._options.explains
+            ):  # it has not waited for the end of the budget
+                subject.runs.ignore_errors()
+            else:
+                subject.is_done = self.has_unconfirmed = True
             return None
         constants = dict(finding.constants)
         has_more_crashes = constants.get("crashes", 0) > self._get_declared(setting)["crashes"]

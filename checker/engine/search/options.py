@@ -59,7 +59,7 @@ class CheckOptions:
     does not look for cheaper constants, which takes a new declaration for each. Without `witnesses`, the native engine
     rebuilds no trace for a `sometimes`. With `skips_trial`, `auto` starts natively, but unlike `engine="native"` it
     still falls back to CPython if the spec cannot be compiled. With `widest`, the native engine tries to use the
-    library of that instance. Without `explains`, a result has its verdicts, but no traces and no warnings about the source.
+    library of that instance. Without `explains`, the result of a bounded search has its verdicts, but no traces and no warnings about the source.
     """
 
     properties: Sequence[str] | None = None

@@ -4,15 +4,13 @@ import os
 import sys
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 from attrs import evolve, field, frozen
 
-from checker.checking.plan.background import may_fork
-from checker.checking.plan.simulation import can_simulate
+from checker.checking.plan.background import may_fork, owning_process
 from checker.checking.selection import select
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.engine.declare import declare
@@ -22,7 +20,7 @@ from checker.frontend.marks import marked_methods
 from checker.frontend.methods import PROPERTIES
 from checker.frontend.per_class import once_per_class
 from checker.frontend.probe import ending_probes_when
-from checker.lang.errors import CallError, SpecError
+from checker.lang.errors import CallError
 from checker.lang.model import constants_of
 from checker.library.constants import instantiate
 from checker.library.discovery import find, is_path
@@ -54,7 +52,7 @@ from checker.tools.mutate.survival import (
     ReferenceRun,
     check_mutant,
     check_reference,
-    simulate,
+    passes_simulation,
     simulate_mutant,
 )
 from checker.tools.mutate.survival import tried as as_tried
@@ -167,7 +165,12 @@ def mutate(
             progress(tried[number], len(tried), len(numbers))
     # An accepted mutant is simulated too, so that a reason which no longer holds becomes stale.
     unkilled = [number for number, result in tried.items() if result.fate in SURVIVES]
-    if unkilled and not should_stop() and _passes_simulation(cls(**constants), request, stopped):
+    properties = request.properties or None
+    if (
+        unkilled
+        and not should_stop()
+        and passes_simulation(cls(**constants), properties, request.budget, stopped)
+    ):
         tried |= {number: kill for kill, number in run_each(_simulate, unkilled, original) if kill}
     is_open = list_survivors() and not should_stop()
     if larger := check_larger_instance(family, request, original, stopped) if is_open else None:
@@ -190,16 +193,6 @@ def mutate(
         elsewhere=elsewhere,
         unmutated=unmutated,
     )
-
-
-def _passes_simulation(model: Any, request: MutationRequest, stopped: Callable[[], bool] | None) -> bool:
-    """True for a cluster in which the simulator finds nothing. Otherwise it would kill mutants that do no harm."""
-    with suppress(SpecError):
-        return (
-            can_simulate(model)
-            and simulate(model, request.properties or None, request.budget, stopped) is None
-        )
-    return False
 
 
 def _empty_result(
@@ -391,7 +384,7 @@ def _results[T](
 def _run(task: _Task, stopped: Callable[[], bool]) -> MutantResult:
     cls, mutant, reference = task.load()
     among = (_joined(task.spec, task.together), task.number) if task.number in task.together else None
-    with ending_probes_when(stopped):
+    with ending_probes_when(stopped), owning_process(False):  # the other cores have mutants of their own
         return check_mutant(cls, mutant, reference, task.properties, task.budget, stopped, among)
 
 

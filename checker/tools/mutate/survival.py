@@ -21,7 +21,8 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.checking.plan.budgets import MUTANT_STEPS
-from checker.checking.plan.simulation import Simulation
+from checker.checking.plan.simulated_instances import drop_bounds
+from checker.checking.plan.simulation import Simulation, can_simulate
 from checker.checking.whole_check import check_with_recheck
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
@@ -240,13 +241,13 @@ def _killed_by(error: SpecError, mutant: Mutant) -> MutantResult:
     return tried(mutant, "noticed", (f"error {error.problem.code}",), error.problem.what)
 
 
-def simulate(
+def _simulate(
     model: Model[Any],
     properties: Sequence[str] | None,
     budget: MutationLimits,
     stopped: Callable[[], bool] | None,
-) -> Result | None:
-    """Return a counterexample that the simulator finds, with any constants. Raises SpecError."""
+) -> tuple[Result | None, Simulation]:
+    """Return a counterexample that the simulator finds, with any constants, and the simulation. Raises SpecError."""
     goals, watchdog = list_applicable_goals(model), Watchdog(budget.left_s, stopped)
     invariants = properties or [prop.name for prop in declare_written(model).properties]
     limit = Budget(timeout_s=budget.left_s)
@@ -254,8 +255,22 @@ def simulate(
     goals = {name: goal for name, goal in goals.items() if not properties or name in properties}
     simulation = Simulation(model, invariants, goals, options, constants_of(model))
     with suppress(OutOfBudget):
-        return watchdog.run(lambda: simulation.run(MUTANT_STEPS))
-    return None
+        return watchdog.run(lambda: simulation.run(MUTANT_STEPS)), simulation
+    return None, simulation
+
+
+def passes_simulation(
+    model: Model[Any],
+    properties: Sequence[str] | None,
+    budget: MutationLimits,
+    stopped: Callable[[], bool] | None,
+) -> bool:
+    """True for a cluster in which the simulator finds nothing. Otherwise it would kill mutants that do no harm."""
+    with suppress(SpecError):
+        if can_simulate(model):
+            result, simulation = _simulate(model, properties, budget, stopped)
+            return result is None and not simulation.has_unconfirmed
+    return False
 
 
 def simulate_mutant(
@@ -270,12 +285,13 @@ def simulate_mutant(
     try:
         with applied(cls, mutant) as mutant_cls:
             model = with_guesses(mutant_cls(**reference.constants), reference.guesses)
-            result = simulate(model, properties, budget, stopped)
+            result, simulation = _simulate(model, properties, budget, stopped)
     except SpecError as error:
         return None if error.problem.code == "run/unfinished" else _killed_by(error, mutant)
     if result is None:
         return None
-    note = f"in a simulated run {_format_constants(dict(result.larger_bounds[-1].constants))}"
+    constants = dict(drop_bounds(result.larger_bounds[-1].constants, simulation.lifted))
+    note = f"in a simulated run {_format_constants(constants)}"
     return tried(mutant, "noticed", result.refuted, note.strip())
 
 

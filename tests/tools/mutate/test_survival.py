@@ -21,6 +21,7 @@ from checker.tools.mutate.survival import (
     ReferenceRun,
     check_mutant,
     check_reference,
+    passes_simulation,
     simulate_mutant,
 )
 from specs.reference.cas_counter import ReferenceCasCounter
@@ -206,3 +207,9 @@ def test_a_simulated_mutant_is_killed_without_a_long_replay_or_an_explanation(
     mutant = next(x for x in mutants_of(ReferenceCasCounter) if (x.text, x.instead) == (text, instead))
     reference = ReferenceRun({"max_in_flight": 1, "requests": 2}, frozenset(), 0, 0)
     assert simulate_mutant(ReferenceCasCounter, mutant, reference, None, MutationLimits()).by == (killer,)
+
+
+def test_an_exception_that_cannot_be_replayed_hides_no_violation_of_the_original():
+    """Otherwise the simulator would kill each mutant that only removes the exception."""
+    model = load_file(Path(__file__).with_name("early_exception.py")).Early()
+    assert not passes_simulation(model, None, MutationLimits(), None)
