@@ -102,9 +102,10 @@ class Replica(BaseNode, replies=Value):
     @on_message
     def repair(self, m: Digest, peer: NodeId) -> None:
         """A replica sends a peer every update that it lacks, also those of an origin that has crashed."""
-        for update in self.log:
-            if not update.is_counted_by(m.clock):
-                self.send(peer, update)
+        if any(m.clock[n] < self.clock[n] for n in self.nodes):  # so an idle replica never reads its log
+            for update in self.log:
+                if not update.is_counted_by(m.clock):
+                    self.send(peer, update)
 
 
 class Store:

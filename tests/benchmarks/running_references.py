@@ -36,7 +36,7 @@ WORKLOADS = {
     "reference-checkpoint-recovery": ("Deposit(1)", 1),
     "reference-retry": ("Order('v{0}')", 1),
     "reference-pessimistic-lock": (INCREMENT, 1),
-    "reference-optimistic-lock": ("Change('k{0}', 1)", 1),
+    "reference-optimistic-lock": ("Change('savings', 1)", 1),
     "reference-cas-counter": (INCREMENT, 1),
     "reference-versioned-counter": ("Add(1)", 32),
     "reference-quorum-register": ("Write({0})", 1),
