@@ -24,7 +24,7 @@ FOLDER = ROOT / "docs" / "protocols"
 REFERENCES = {reference.spec: reference for reference in list_references()}
 ENTRIES = library()[0]
 LIMITS = {
-    "multi-paxos": "A new leader proposes the whole log again, with one round trip for each slot, so this file suits short logs.",
+    "multi-paxos": "A new leader proposes the whole log again, with one round trip for each slot, so this file suits logs of a few hundred entries.",
     "reference-zab": "A follower that has missed one proposal gets the whole history again, so this file suits short histories.",
     "reference-timestamp-store": "Even an idle replica keeps sending all of its data, so this file suits a few hundred keys at most.",
 }
