@@ -6,13 +6,11 @@ from pathlib import Path
 import pytest
 from quorate import NoteCode
 
-from checker.checking.plan.background import Background, owns_process
-from checker.checking.plan.recheck import Check
+from checker.checking.plan.background import may_fork, owns_process
 from checker.checking.slow_paths import list_slow_paths
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.engine.network.direct_calls import DirectCalls
-from checker.engine.search.options import CheckOptions
 from checker.engine.simulation.in_place import can_run_in_place
 from checker.frontend.frozen_cluster import has_standard_environment
 from checker.library.discovery import find
@@ -39,7 +37,7 @@ def test_a_reference_takes_every_fast_path(spec):
         assert direct.count_identity_uses() == direct.count_identity_uses()  # no call needs an audit
     token = owns_process.set(True)
     try:
-        assert Background(Check(model, CheckOptions(workers=2), {}, 0.0))._may_fork()
+        assert may_fork(model)
     finally:
         owns_process.reset(token)
     assert compile_model(declaration.without_lemmas()).actions
