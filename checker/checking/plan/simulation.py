@@ -100,7 +100,7 @@ class Simulation:
     """Simulates a model for the named invariants and for `goals`. It may change the constants that are `free`.
 
     A counterexample that needs more crashes than the spec declares is only a note. Without the option `explains`, an
-    exception ends the runs at once, and a counterexample keeps the bounds that are free.
+    exception that can be replayed ends the runs at once, and a counterexample keeps the bounds that are free.
     """
 
     def __init__(
@@ -467,10 +467,8 @@ class Simulation:
         except Unconfirmed as reason:
             text = f"{what} in a simulated run that cannot be replayed. {reason}"
             self._diagnostics[name] = Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text)
-            if (
-                name.startswith(RAISES) and not self._options.explains
-            ):  # it has not waited for the end of the budget
-                subject.runs.ignore_errors()
+            if name.startswith(RAISES) and not self._options.explains:
+                subject.runs.ignore_errors()  # the rest of the budget may still find a violation
             else:
                 subject.is_done = self.has_unconfirmed = True
             return None

@@ -15,7 +15,7 @@ import re
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import Any
 
 from attrs import evolve, frozen
@@ -138,9 +138,11 @@ def check_mutant(
     if budget.is_over or (stopped is not None and stopped()):
         return tried(mutant, "undecided", note="there was no time left")
     constants = reference.constants
-    search = partial(_search_mutant, mutant, reference, properties, stopped)
 
-    def compare(outcome: MutantResult) -> MutantResult:
+    def search(model: Model[Any], *, is_compiled: bool) -> MutantResult:
+        outcome = _search_mutant(
+            model, mutant, reference, properties, budget, stopped, is_compiled=is_compiled
+        )
         # A mutation in place changes the original too. With guessed types, equal programs prove nothing.
         is_comparable = reference.is_requested and not mutant.in_place and reference.guesses is None
         if outcome.fate != "same states" or not is_comparable:
@@ -150,7 +152,7 @@ def check_mutant(
 
     if among is not None and reference.is_native:
         model = with_guesses(among[0](**constants, **{RUNNING_MUTANT: among[1]}), reference.guesses)
-        return compare(search(model, budget, is_compiled=True))
+        return search(model, is_compiled=True)
     with applied(cls, mutant) as mutant_cls:
         model = with_guesses(mutant_cls(**constants), reference.guesses)
         try:
@@ -158,7 +160,7 @@ def check_mutant(
         except SpecError as error:
             obstacle = error.problem.what
         else:
-            return compare(search(model, budget))
+            return search(model, is_compiled=False)
     if not mutant.in_place:
         return tried(mutant, "undecided", note=f"internal error in the generated mutant: {obstacle}")
     killed = _run_unlowered(cls, mutant, reference, properties, evolve(budget, engine="asyncio"), stopped)
@@ -166,14 +168,14 @@ def check_mutant(
 
 
 def _search_mutant(
+    model: Model[Any],
     mutant: Mutant,
     reference: ReferenceRun,
     properties: Sequence[str] | None,
-    stopped: Callable[[], bool] | None,
-    model: Model[Any],
     budget: MutationLimits,
+    stopped: Callable[[], bool] | None,
     *,
-    is_compiled: bool = False,
+    is_compiled: bool,
 ) -> MutantResult:
     if reference.is_run:
         budget = evolve(budget, engine="asyncio")
