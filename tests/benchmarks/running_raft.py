@@ -21,19 +21,21 @@ from tests.benchmarks.table import head, row
 
 
 @contextmanager
-def raft(folder: Path) -> Iterator[Store]:
-    """Run three nodes of `reference-raft` with the default settings."""
-    make(
-        folder,
-        NODES,
-        SPEC,
-        begin=partial(prepare("reference-raft", (), NODES).install, folder, {}, records={}),
-    )
+def run_cluster(folder: Path, spec: str, names: tuple[str, ...]) -> Iterator[None]:
+    """Run the nodes of a spec with the default settings."""
+    make(folder, names, SPEC, begin=partial(prepare(spec, (), names).install, folder, {}, records={}))
     try:
-        local.start(folder, settings.read(folder), NODES)
-        yield find_leader(folder)
+        local.start(folder, settings.read(folder), names)
+        yield
     finally:
-        local.stop(folder, NODES)
+        local.stop(folder, names)
+
+
+@contextmanager
+def raft(folder: Path) -> Iterator[Store]:
+    """Run three nodes of `reference-raft`."""
+    with run_cluster(folder, "reference-raft", NODES):
+        yield find_leader(folder)
 
 
 def write_once(folder: Path) -> tuple[str, int]:

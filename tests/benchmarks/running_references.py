@@ -4,10 +4,11 @@ import asyncio
 import json
 import shutil
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 from itertools import count
+from math import inf, nan
 from pathlib import Path
 from statistics import median
 
@@ -17,10 +18,8 @@ from attrs import define
 from checker.lang.errors import QuorateError
 from impl.cluster import local, settings
 from impl.cluster.client import Client
-from impl.cluster.creation import make
 from impl.cluster.files import TOKEN
-from impl.services.generic.from_spec import prepare
-from impl.services.registry import SPEC
+from tests.benchmarks.running_raft import run_cluster
 from tests.benchmarks.stores import Store, context, post, writes
 from tests.benchmarks.table import head, row
 
@@ -74,7 +73,7 @@ class Running:
                         return name
         raise TimeoutError
 
-    def load(self, clients: int, seconds: float, until: float = float("inf")) -> list[float]:
+    def load(self, clients: int, seconds: float, until: float = inf) -> list[float]:
         """Send requests for some time, or `until` enough are answered. Return their latencies in seconds."""
         token = f"Authorization: Bearer {(self.folder / TOKEN).read_text().strip()}\r\n"
         requests = (post("POST /v1/requests", json.dumps({"text": x}).encode(), token) for x in self.texts)
@@ -83,20 +82,20 @@ class Running:
         def is_running() -> bool:
             return time.monotonic() < deadline and self.answered + len(latencies) < until
 
-        async def run(store: Store, is_running: Callable[[], bool]) -> None:
+        async def run(store: Store) -> None:
             barrier = asyncio.Barrier(clients)
             tasks = (writes(store, requests, barrier, is_running, latencies) for _ in range(clients))
             await asyncio.gather(*tasks, return_exceptions=True)  # the node may stop being the leader
 
         while is_running():
             port = settings.read(self.folder).nodes[self.find_server()].clients.port
-            asyncio.run(run(Store("", port, context(self.folder), lambda *_: b"", b'"replied"'), is_running))
+            asyncio.run(run(Store("", port, context(self.folder), lambda *_: b"", b'"replied"')))
         self.answered += len(latencies)
         return latencies
 
     def measure_request(self) -> float:
-        """Return the milliseconds that one client waits for a reply."""
-        return 1000 * median(self.load(1, SAMPLE_S) or [1000 * SAMPLE_S])
+        """Return the milliseconds that one client waits for a reply; NaN if none came during the sample."""
+        return 1000 * median(self.load(1, SAMPLE_S) or [nan])
 
     def measure_idling(self) -> float:
         """Return the percentage of a core that all nodes use without requests."""
@@ -119,10 +118,8 @@ def measure(folder: Path, spec: str, sizes: tuple[int, ...], runs: int) -> str:
     """Return the row of a reference. Each cell has a figure for each size."""
     text, clients = WORKLOADS[spec]
     names = ("n1", "n2", "n3", "n4")[: 4 if spec == "reference-pessimistic-lock" else 3]
-    make(folder, names, SPEC, begin=partial(prepare(spec, (), names).install, folder, {}, records={}))
     cluster, columns = Running(folder, names, map(text.format, count(1))), list[list[str]]()
-    try:
-        local.start(folder, settings.read(folder), names)
+    with run_cluster(folder, spec, names):
         for size in sizes:
             cells = []
             with suppress(TimeoutError):
@@ -131,8 +128,6 @@ def measure(folder: Path, spec: str, sizes: tuple[int, ...], runs: int) -> str:
                 for function in (cluster.measure_request, cluster.measure_idling, cluster.measure_crash):
                     cells.append(f"{median(function() for _ in range(runs)):.1f}")
             columns.append([*cells, *["no reply"] * (4 - len(cells))])
-    finally:
-        local.stop(folder, names)
     return row([spec.removeprefix("reference-"), *map(" → ".join, zip(*columns, strict=True))])
 
 
