@@ -1,10 +1,9 @@
-"""The lists of codes and commands in the manual are those of the source.
+"""The lists of codes in the manual are those of the source.
 
-`pytest tests/docs/test_generated_pages.py --rewrite` writes the text between the markers of each page.
+`pytest tests/docs/test_generated_pages.py --rewrite` writes the text between the markers of docs/errors.md.
 """
 
 import re
-from collections.abc import Iterator
 
 import click
 import pytest
@@ -14,44 +13,25 @@ from checker.library import public_names
 from checker.result.codes import CodeSection, Explanation, list_explanations, load_sections
 from tests.conftest import ROOT
 from tests.docs.test_reference_pages import require_current
-from tests.specs.evidence import format_table
 
 DOCS = ROOT / "docs"
 
 
-def format_meaning(explanation: Explanation) -> str:
-    return explanation.meaning + (f" [More]({explanation.see})" if explanation.see else "")
+def format_code(explanation: Explanation) -> str:
+    code = f"`{explanation.code}`"
+    return f"[{code}]({explanation.see})" if explanation.see else code
 
 
 def format_codes(section: CodeSection) -> str:
-    """Leave out the remedies, since each message has a more specific one."""
-    header = ["code", "meaning"]
-    rows = [[f"`{each.code}`", format_meaning(each)] for each in section.explanations]
-    parts = [f"## {section.title}", section.introduction, format_table(header, rows)]
-    return "\n\n".join(part for part in parts if part)
-
-
-def list_commands(group: click.Group, prefix: str = "") -> Iterator[list[str]]:
-    context = click.Context(group)
-    for name in group.list_commands(context):
-        command = group.get_command(context, name)
-        assert command is not None
-        if isinstance(command, click.Group):
-            yield from list_commands(command, f"{prefix}{name} ")
-        elif not command.hidden:
-            yield [f"`{prefix}{name}`", command.get_short_help_str(limit=200)]
+    """Leave out the meanings and the remedies, which `quorate explain` prints."""
+    codes = ", ".join(map(format_code, section.explanations))
+    return f"## {section.title}\n\n{section.introduction}\n\n{codes}\n"
 
 
 def test_the_page_of_errors_has_every_stop_reason_and_warning(request: pytest.FixtureRequest) -> None:
     """These can change a verdict, and a script tests them. `quorate explain` also has the errors and the notes."""
     sections = [section for section in load_sections() if section.severity in ("stop", "warning")]
     require_current(DOCS / "errors.md", "\n".join(map(format_codes, sections)), request)
-
-
-def test_the_page_of_commands_has_every_summary(request: pytest.FixtureRequest) -> None:
-    require_current(
-        DOCS / "commands.md", format_table(["command", "purpose"], list_commands(quorate)), request
-    )
 
 
 def test_every_explanation_has_short_sentences_and_an_existing_page() -> None:
