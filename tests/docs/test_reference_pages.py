@@ -15,10 +15,9 @@ from checker.engine.declare import declare
 from checker.lang.goals import list_goals
 from checker.library.discovery import find, library
 from checker.library.references import find_reference_proof, list_references
-from checker.report.text import join_names
 from tests.conftest import ROOT
 from tests.manifest import TABLES
-from tests.specs.evidence import format_table, select
+from tests.specs.evidence import format_table
 
 FOLDER = ROOT / "docs" / "protocols"
 REFERENCES = {reference.spec: reference for reference in list_references()}
@@ -53,20 +52,16 @@ def format_variants(spec):
 
 
 def format_proof(reference):
-    (entry,) = select("any_size", reference.spec)
-    text = f"The proof covers all values of {join_names([f'`{name}`' for name in entry['any']])}. "
-    if strings := getattr(find(entry["spec"])(), "strings", None):
-        text += f"It keeps `strings={strings}`. "
+    """The page of evidence has the constants that each proof keeps."""
     proof = find_reference_proof(reference.spec)
     has_lemmas = proof and "@lemma" in inspect.getsource(sys.modules[find(proof).__module__])
-    text += (
+    lemmas = (
         f"Its lemmas are in {link_file(proof, '../../specs/')}."
         if has_lemmas
         else "Quorate derives all of its lemmas."
     )
-    return text + (
-        f" It skips `{reference.unproved}`, which only the check decides." if reference.unproved else ""
-    )
+    skipped = f" It skips `{reference.unproved}`, which only the check decides." if reference.unproved else ""
+    return f"The proof has [these limits](evidence.md#the-reference-implementations). {lemmas}{skipped}"
 
 
 def describe_goal(cls, name, goal):
