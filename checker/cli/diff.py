@@ -77,13 +77,11 @@ def command(
     property or an assumption is weaker, a changed line never ran, or a fix is unconfirmed.
     """
     with tuning_collector():
-        from attrs import evolve
-
         from checker.checking.plan.background import owning_process
         from checker.cli.report_files import ReportFiles
         from checker.cli.streams import process
         from checker.cli.watch import watching
-        from checker.report.gaps import GapReport
+        from checker.report.difference_report import DifferenceReport
         from checker.tools.diff.diff import ComparisonRequest
         from checker.tools.diff.versions import is_revision
 
@@ -108,7 +106,7 @@ def command(
             differences, gaps = _compare_with_revision(versions[0], request)
         else:
             differences, gaps = _compare(versions, request)
-    report = evolve(GapReport.of(differences, gaps), verbose=verbose)
+    report = DifferenceReport(tuple(differences), tuple(gaps), verbose=verbose)
     files.write(report, f"{len(differences)} compared")
     ctx.exit(report.exit_code)
 
@@ -121,14 +119,15 @@ def _show_first_result(watch: Watch[Progress], result: Result) -> None:
 
 def _compare_with_revision(revision: str, request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
     """Compare every spec that has changed since a revision. An error in one spec becomes a gap."""
-    from checker.report.gaps import GapReport
+    from checker.report.difference_report import DifferenceReport
 
     differences: list[Difference] = []
     pairs, gaps = _find_changed_specs(revision, request)
     for pair in pairs:
         compared, caveats = _compare_changed_spec(pair, request)
         if compared and len(pairs) > 1:
-            click.echo(f"{pair.new}: {GapReport.of(compared, caveats).format_verdict()}", err=True)
+            report = DifferenceReport(tuple(compared), tuple(caveats))
+            click.echo(f"{pair.new}: {report.format_verdict()}", err=True)
         differences += compared
         gaps += caveats
     return differences, gaps

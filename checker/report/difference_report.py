@@ -11,8 +11,10 @@ from checker.report import difference
 from checker.report.as_json import dump
 from checker.report.difference_data import difference_data
 from checker.report.findings import WIDTH, Finding, Level, Report, place
+from checker.report.gaps import ERROR_REASONS, build_gap_finding, format_gap
 from checker.report.verdict_line import fit_verdict_line
 from checker.result.difference import LOSSES, ComparedProperty, Difference, Safety, find_raised, format_limits
+from checker.result.gaps import Gap, GapReason
 
 
 @frozen
@@ -20,21 +22,22 @@ class DifferenceReport(Report):
     """The comparisons that one `quorate diff` command made."""
 
     differences: tuple[Difference, ...]
-    left_out: tuple[str, ...] = ()
-    """A message for each spec that could not be compared, with the reason."""
+    gaps: tuple[Gap, ...] = ()
+    """The specs that could not be compared, each with the reason."""
     verbose: bool = field(default=False, kw_only=True)
 
     @property
     def exit_code(self) -> int:
-        """1 if a property has regressed, otherwise 3 if anything is inconclusive or was not compared, otherwise 0."""
-        codes = {item.exit_code for item in self.differences} | ({3} if self.left_out else set())
-        return next((code for code in (1, 3) if code in codes), 0)
+        """1 if a property is lost, otherwise 2 if a spec has an error, otherwise 3 if inconclusive, otherwise 0."""
+        codes = {item.exit_code for item in self.differences}
+        codes |= {2 if gap.reason in ERROR_REASONS else 3 for gap in self.gaps}
+        return next((code for code in (1, 2, 3) if code in codes), 0)
 
     @property
     def findings(self) -> Sequence[Finding]:
         """A finding for each compared property, each caveat and each spec that was not compared."""
-        missing = [Finding(item, "not compared", "warning", "not compared", item) for item in self.left_out]
-        return [*(finding for item in self.differences for finding in _collect_findings(item)), *missing]
+        compared = (finding for item in self.differences for finding in _collect_findings(item))
+        return [*compared, *map(build_gap_finding, self.gaps)]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
         """Format each comparison in turn, followed by the verdict line."""
@@ -42,8 +45,8 @@ class DifferenceReport(Report):
             difference.render(item, width=width, colour=colour, verbose=self.verbose)
             for item in self.differences
         ]
-        if self.left_out:
-            parts.append("".join(f"not compared: {item}\n" for item in self.left_out))
+        if self.gaps:
+            parts.append("".join(f"not compared: {format_gap(gap)}\n" for gap in self.gaps))
         return "".join(["\n".join(parts), self.format_verdict(), "\n"])
 
     def format_verdict(self) -> str:
@@ -52,6 +55,8 @@ class DifferenceReport(Report):
 
     def _list_wordings(self) -> list[str]:
         """Return summaries of all comparisons for the verdict line, longest first."""
+        if self.exit_code == 3 and any(gap.reason is GapReason.REQUIREMENTS for gap in self.gaps):
+            return ["a pin has changed, and only the installed packages were checked"]
         codes = [item.exit_code for item in self.differences]
         if len(codes) > 1:
             heads = [
@@ -60,8 +65,8 @@ class DifferenceReport(Report):
         elif codes:
             heads = _summarise_difference(self.differences[0])
         else:
-            heads = ["" if self.left_out else "no spec has changed"]
-        tail = [f"{counted(len(self.left_out), 'change')} not compared"] if self.left_out else []
+            heads = ["" if self.gaps else "no spec has changed"]
+        tail = [f"{counted(len(self.gaps), 'change')} not compared"] if self.gaps else []
         if self.exit_code == 2:
             tail.append("a spec has an error")
         if self.exit_code == 0:
@@ -81,14 +86,14 @@ class DifferenceReport(Report):
     def json(self) -> str:
         """Format a single comparison as one JSON object, and any other number as an object with a list of them."""
         encoded = [difference_data(item) for item in self.differences]
-        if len(encoded) == 1 and not self.left_out:
+        if len(encoded) == 1 and not self.gaps:
             return dump(encoded[0])
         return dump(
             {
                 "schema": "quorate.differences/1",
                 "exit_code": self.exit_code,
                 "differences": encoded,
-                "left_out": self.left_out,
+                "left_out": [format_gap(gap) for gap in self.gaps],
             }
         )
 

@@ -1,12 +1,6 @@
-"""The report of `quorate diff` with the specs that it could not compare."""
+"""Describes the specs that `quorate diff` could not compare (its gaps)."""
 
-from collections.abc import Sequence
-
-from attrs import field, frozen
-
-from checker.report.difference_report import DifferenceReport
 from checker.report.findings import Finding, Level, place
-from checker.result.difference import Difference
 from checker.result.gaps import Gap, GapReason
 
 MESSAGES = {
@@ -39,34 +33,7 @@ def format_gap(gap: Gap) -> str:
     return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
 
 
-@frozen
-class GapReport(DifferenceReport):
-    """A `quorate diff` report that also locates each spec that could not be compared (a gap)."""
-
-    gaps: tuple[Gap, ...] = field(default=(), kw_only=True)
-
-    @classmethod
-    def of(cls, differences: Sequence[Difference], gaps: Sequence[Gap]) -> GapReport:
-        """Create a report whose `left_out` messages describe the specs that were not compared."""
-        return cls(tuple(differences), tuple(map(format_gap, gaps)), gaps=tuple(gaps))
-
-    @property
-    def exit_code(self) -> int:
-        """1 if a property is lost, otherwise 2 if a spec has an error, otherwise 3 if inconclusive, otherwise 0."""
-        code = super().exit_code
-        return 2 if code != 1 and any(gap.reason in ERROR_REASONS for gap in self.gaps) else code
-
-    def _list_wordings(self) -> list[str]:
-        if self.exit_code == 3 and any(gap.reason is GapReason.REQUIREMENTS for gap in self.gaps):
-            return ["a pin has changed, and only the installed packages were checked"]
-        return super()._list_wordings()
-
-    @property
-    def findings(self) -> Sequence[Finding]:
-        """The findings of the comparisons, then one for each spec that was not compared."""
-        return [*DifferenceReport(self.differences).findings, *map(_finding, self.gaps)]
-
-
-def _finding(gap: Gap) -> Finding:
+def build_gap_finding(gap: Gap) -> Finding:
+    """Return the finding that locates a spec that was not compared."""
     level: Level = "error" if gap.reason in ERROR_REASONS else "warning"
     return Finding(gap.spec, gap.reason.value, level, "not compared", format_gap(gap), *place(gap.at))
