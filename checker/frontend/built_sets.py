@@ -241,9 +241,8 @@ class BuiltSets:
     @contextmanager
     def watched_by(self, order: Order | None) -> Iterator[None]:
         """Let an order, or else the host, choose their items in this block."""
-        with lock:
+        with lock, _current.set(order):
             current = [each for each in self._codes if each[0].__code__ is each[1]]
-            token = _current.set(order)
             try:
                 for function, _, hooked in current:
                     function.__code__ = hooked
@@ -251,4 +250,3 @@ class BuiltSets:
             finally:
                 for function, code, _ in current:
                     function.__code__ = code
-                _current.reset(token)

@@ -47,11 +47,8 @@ _stop_conditions: ContextVar[tuple[Callable[[], bool], ...]] = ContextVar("stop_
 @contextmanager
 def ending_probes_when(stopped: Callable[[], bool]) -> Iterator[None]:
     """End a probe in this block once `stopped` is true. Its guesses stand, and a search can still widen them."""
-    token = _stop_conditions.set((*_stop_conditions.get(), stopped))
-    try:
+    with _stop_conditions.set((*_stop_conditions.get(), stopped)):
         yield
-    finally:
-        _stop_conditions.reset(token)
 
 
 def probe(declaration: Declaration, guesses: Guesses, read: Callable[[], Declaration]) -> Declaration:

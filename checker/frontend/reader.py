@@ -73,11 +73,8 @@ GROUPS = ("initial", "actions", "properties", "lemmas", "final", "boundary")
 @contextmanager
 def trying_to_lower() -> Iterator[None]:
     """Mark a block whose caller runs the processes if they cannot be lowered."""
-    token = is_lowering_optional.set(True)
-    try:
+    with is_lowering_optional.set(True):
         yield
-    finally:
-        is_lowering_optional.reset(token)
 
 
 def has_processes(model: Model[Any]) -> bool:

@@ -309,11 +309,8 @@ cap_level: ContextVar[int] = ContextVar("cap_level", default=0)
 @contextmanager
 def at_cap_level(level: int) -> Iterator[None]:
     """Declare models with the caps of a level inside the `with` block. Earlier declarations keep their own."""
-    token = cap_level.set(level)
-    try:
+    with cap_level.set(level):
         yield
-    finally:
-        cap_level.reset(token)
 
 
 def guesses_for(cls: type[Any], constants: Mapping[str, Any]) -> Guesses:

@@ -358,11 +358,8 @@ _max_listed: ContextVar[int | None] = ContextVar("max_listed", default=None)
 @contextmanager
 def listing_at_most(count: int) -> Iterator[None]:
     """Limit `every` in a block that raises bounds, since a type can grow exponentially with them."""
-    token = _max_listed.set(count)
-    try:
+    with _max_listed.set(count):
         yield
-    finally:
-        _max_listed.reset(token)
 
 
 class Universe:

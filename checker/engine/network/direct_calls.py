@@ -104,12 +104,11 @@ class DirectCalls:
         _ = adapter.built_sets  # it must see the code as it is written
         hooks = BuiltSets(functions, IDENTITY_ORDER)
         self._is_installed, self._sees_identities = True, hooks.is_complete
-        token = scheduler.set(cast(Scheduler, object()))  # `choose` must fail, and the adapter then says why
         try:
-            with hooks.watched_by(self._tripwire):
+            # `choose` must fail, and the adapter then says why.
+            with scheduler.set(cast(Scheduler, object())), hooks.watched_by(self._tripwire):
                 yield
         finally:
-            scheduler.reset(token)
             self._is_installed = self._sees_identities = False
 
     def count_identity_uses(self) -> int:

@@ -70,11 +70,8 @@ class Abandoned(BaseException):
 @contextmanager
 def speculate() -> Iterator[None]:
     """In this block a call that does not return raises Abandoned, since that need not be an error in the spec."""
-    token = _is_speculative.set(True)
-    try:
+    with _is_speculative.set(True):
         yield
-    finally:
-        _is_speculative.reset(token)
 
 
 class Overdue(OutOfBudget):

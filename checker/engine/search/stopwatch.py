@@ -15,21 +15,17 @@ _seconds: ContextVar[dict[Phase, float] | None] = ContextVar("seconds", default=
 def stopwatch() -> Iterator[dict[Phase, float]]:
     """Yield the seconds that the block spends in each phase."""
     seconds: dict[Phase, float] = {"loading": 0.0, "compiling": 0.0, "recheck": 0.0}
-    token = _seconds.set(seconds)
-    try:
+    with _seconds.set(seconds):
         yield seconds
-    finally:
-        _seconds.reset(token)
 
 
 @contextmanager
 def timed(phase: Phase) -> Iterator[None]:
     """Charge the block to a phase, including any phases inside it."""
     seconds, start = _seconds.get(), time.monotonic()
-    token = _seconds.set(None)
     try:
-        yield
+        with _seconds.set(None):
+            yield
     finally:
-        _seconds.reset(token)
         if seconds is not None:
             seconds[phase] += time.monotonic() - start

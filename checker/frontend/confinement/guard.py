@@ -123,11 +123,8 @@ class Guard:
         """
         if self.is_needed:
             self.include(())
-        token = _undisturbed.set(None if self.needs_sandbox else self)  # Quorate may use the same package
-        try:
+        with _undisturbed.set(None if self.needs_sandbox else self):  # Quorate may use the same package
             yield
-        finally:
-            _undisturbed.reset(token)
 
     def wrap(self, function: Function, *, compares: bool = True) -> Function:
         """Confine a function of frozen values. Formulas hold new functions each time, so nothing `compares` them."""
