@@ -46,9 +46,9 @@ def format_program(program: Program) -> str:
     return "\n\n".join(blocks) + "\n"
 
 
-def format_definition(definition: Definition, *, mark: Expr | None = None) -> str:
-    """Format one function, action, predicate or step-labelling rule. The node `mark` is highlighted as `⟦…⟧`."""
-    printer = Printer(mark=mark)
+def format_definition(definition: Definition) -> str:
+    """Format one function, action, predicate or step-labelling rule."""
+    printer = Printer()
     lines = [_heading(definition, printer)]
     if isinstance(definition, Transition):
         for index, guard in definition.guards:
@@ -153,9 +153,6 @@ Handler = Callable[["Printer", Any], tuple[int, Doc]]
 class Printer:
     """Converts IR expressions to pretty-printer documents."""
 
-    def __init__(self, *, mark: Expr | None = None) -> None:
-        self.mark = mark
-
     def top_level(self, node: Expr) -> Doc:
         """Format a top-level expression, which needs no parentheses."""
         return self.operand(node, LOOSE)
@@ -163,8 +160,6 @@ class Printer:
     def operand(self, node: Expr, minimum: int) -> Doc:
         """Format an operand, in parentheses if its precedence is below `minimum`."""
         precedence, doc = HANDLERS[type(node)](self, node)
-        if node is self.mark:
-            return ("⟦", doc, "⟧")
         return doc if precedence >= minimum else Group(("(", Indent(doc), ")"))
 
     def operands(self, items: tuple[Expr, ...]) -> list[Doc]:
@@ -229,7 +224,7 @@ def _let(p: Printer, node: nodes.Let) -> tuple[int, Doc]:
 def _if(p: Printer, node: nodes.If) -> tuple[int, Doc]:
     test, then = p.operand(node.test, LOOSE), p.operand(node.then, OR)
     head = (Group(("if ", Indent(test), " then")), Indent((Line(), then)), Line(), "else")
-    if isinstance(node.other, nodes.If) and node.other is not p.mark:
+    if isinstance(node.other, nodes.If):
         _, rest = _if(p, node.other)
         assert isinstance(rest, Group)
         return LOOSE, Group((head, " ", rest.content))
@@ -237,15 +232,13 @@ def _if(p: Printer, node: nodes.If) -> tuple[int, Doc]:
 
 
 def _not(p: Printer, node: nodes.Not) -> tuple[int, Doc]:
-    inner = node.operand
-    if inner is not p.mark:
-        match inner:
-            case nodes.Equal():
-                return p.infix("!=", COMPARE, inner.left, inner.right)
-            case nodes.Member():
-                return p.infix("not in", COMPARE, inner.item, inner.collection)
-            case nodes.Is():
-                return COMPARE, (p.operand(inner.value, UNION), f" is not {inner.option}")
+    match inner := node.operand:
+        case nodes.Equal():
+            return p.infix("!=", COMPARE, inner.left, inner.right)
+        case nodes.Member():
+            return p.infix("not in", COMPARE, inner.item, inner.collection)
+        case nodes.Is():
+            return COMPARE, (p.operand(inner.value, UNION), f" is not {inner.option}")
     return NOT, ("not ", p.operand(inner, NOT))
 
 
@@ -275,8 +268,6 @@ def _update(p: Printer, node: nodes.Update) -> tuple[int, Doc]:
 
 
 def _coerce(p: Printer, node: nodes.Coerce) -> tuple[int, Doc]:
-    if node.value is p.mark:
-        return ATOM, p.operand(node.value, LOOSE)
     return HANDLERS[type(node.value)](p, node.value)
 
 

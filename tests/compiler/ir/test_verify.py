@@ -167,11 +167,11 @@ def test_invalid_expressions_are_refused(name: str) -> None:
 
 
 def test_the_error_shows_the_node_in_its_function() -> None:
-    """The printed function has the offending node marked."""
+    """The offending node follows the printed function."""
     with pytest.raises(InternalError) as caught:
         verify(with_property(And((TRUE, Not(NUMBER, type=BOOL)), type=BOOL)))
     assert str(caught.value).partition("wrong at ")[2] == (
-        "Not: the operand is of type int, and should be of bool\n\nalways asked(s: State)\n  True and ⟦not 3⟧"
+        "Not: the operand is of type int, and should be of bool\n\nalways asked(s: State)\n  True and not 3\n\nin: not 3"
     )
 
 

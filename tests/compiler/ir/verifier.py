@@ -1,7 +1,7 @@
 """The IR verifier: checks the types, scoping, name uniqueness and structure of a program.
 
 Tests run `verify` on the output of the front end and after every pass. A failure is a compiler bug, so it
-raises InternalError, showing the definition with the offending node highlighted as `⟦…⟧`. Each node class has
+raises InternalError, showing the definition and the offending node. Each node class has
 a typing rule, which looks only at the types of the node and its operands.
 """
 
@@ -11,7 +11,7 @@ from typing import Any
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import BOOL, INT, Call, Constant, Expr, For, Literal, Local, Qualifier, Where
-from checker.compiler.ir.printer import format_definition
+from checker.compiler.ir.printer import format_definition, format_expression
 from checker.compiler.ir.program import Choice, Function, Marking, Predicate, Program, Transition, Variable
 from checker.compiler.ir.scopes import item_type_of, scoped_operands
 from checker.compiler.ir.traversal import binders, iter_subexpressions
@@ -66,7 +66,7 @@ def _report_violations(definition: Function | Transition | Predicate | Marking) 
     try:
         yield
     except _InvalidNode as broken:
-        text = format_definition(definition, mark=broken.node)
+        text = f"{format_definition(definition)}\n\nin: {format_expression(broken.node)}"
         name = type(broken.node).__name__
         raise InternalError(
             f"the IR of `{definition.name}` is wrong at {name}: {broken}\n\n{text}"
