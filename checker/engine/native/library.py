@@ -6,7 +6,7 @@ compile error.
 """
 
 import ctypes
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from ctypes import POINTER, byref, c_int, c_int64, c_uint64, c_void_p
 from enum import IntEnum
@@ -286,26 +286,22 @@ class SearchHandle:
     def __init__(self, library: Library, options: Options) -> None:
         self.library = library
         error = c_int()
-        self._search = library.call("new", byref(options), byref(error))
-        if not self._search:
+        self.handle = library.call("new", byref(options), byref(error))
+        """The C pointer to the search."""
+        if not self.handle:
             if error.value == -1:
                 raise MemoryError("there is not enough memory to begin a search")
             raise InternalError(f"the runtime rejected its options ({error.value})")
 
     def close(self) -> None:
         """Stop the search and free its memory."""
-        if self._search:
-            self.library.call("free", self._search)
-            self._search = None
-
-    @property
-    def handle(self) -> Any:
-        """The C pointer to the search."""
-        return self._search
+        if self.handle:
+            self.library.call("free", self.handle)
+            self.handle = None
 
     def call(self, name: str, *arguments: Any) -> Any:
         """Call a C function on this search."""
-        return self.library.call(name, self._search, *arguments)
+        return self.library.call(name, self.handle, *arguments)
 
     def call_checked(self, name: str, *arguments: Any) -> None:
         """Call a C function that returns an error code. Raises MemoryError or InternalError on failure."""
@@ -383,19 +379,6 @@ class SearchHandle:
         if length < 0:
             raise InternalError(f"no trace to a state at depth {depth} could be rebuilt ({length})")
         return self.library.split(buffer, length)
-
-    def states(self, at_once: int = 65536) -> Iterator[Words]:
-        """Yield every stored state in breadth-first order."""
-        first, buffer = 0, self.library.allocate(at_once)
-        while count := int(self.call("states", first, at_once, buffer)):
-            yield from self.library.split(buffer, count)
-            first += count
-
-    def state(self, number: int) -> Words:
-        """Return the stored state with the given number."""
-        buffer = self.library.allocate()
-        self.call("states", number, 1, buffer)
-        return self.library.split(buffer, 1)[0]
 
     def escapes(self) -> list[tuple[Words, int]]:
         """Return the (state, action) pairs that generated code could not run."""

@@ -80,9 +80,8 @@ class LoadedPartitions:
             numbered=sum(partition.complete for partition in self.partitions) - self.filtered_out,
             expanded=self._expanded,
             expected=states + sum(partition.growth for partition in self.partitions),
-            starts=starts,
         )
-        if not self.running.restore(layout):
+        if not self.running.restore(layout, starts):
             return False
         reason = self.run()
         if reason is not Reason.LEVEL:

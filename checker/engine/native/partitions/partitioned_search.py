@@ -8,8 +8,6 @@ from collections.abc import Sequence
 from ctypes import POINTER, byref, c_int, c_int64, c_uint64, c_void_p
 from typing import Any
 
-from attrs import frozen
-
 from checker.engine.native.library import Kind, Library, Options, Reason, SearchHandle, Words
 from checker.lang.errors import InternalError
 
@@ -26,7 +24,12 @@ class Totals(ctypes.Structure):
     _fields_ = [(name, c_uint64) for name in ("distinct", "generated", "expanded")]
 
 
-class _LoadedLayout(ctypes.Structure):
+class LoadedLayout(ctypes.Structure):
+    """Layout of the states that Python has loaded into the runtime; see `runtime/passes.c`.
+
+    `expected` is the number of states to size the hash table for.
+    """
+
     _fields_ = [
         (name, c_uint64) for name in ("depth", "states", "numbered", "expanded", "expected", "levels")
     ]
@@ -54,7 +57,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "filter_add": (None, (c_void_p, c_uint64, c_void_p, c_uint64)),
     "filter_pass": (c_uint64, (c_void_p, c_uint64, c_void_p, c_uint64, POINTER(c_uint64))),
     "clear": (c_void_p, (c_void_p, c_uint64)),
-    "restore": (c_int, (c_void_p, POINTER(_LoadedLayout), c_void_p)),
+    "restore": (c_int, (c_void_p, POINTER(LoadedLayout), c_void_p)),
     "take": (c_int, (c_void_p, c_uint64, c_void_p, c_uint64)),
     "taken": (c_uint64, (c_void_p,)),
     "expand": (c_int, (c_void_p, c_uint64, c_uint64)),
@@ -70,22 +73,6 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "tally_met": (c_uint64, (c_void_p, c_uint64, c_uint64)),
     "tally_violated": (c_int, (c_void_p,)),
 }
-
-
-@frozen
-class LoadedLayout:
-    """Layout of the states that Python has loaded into the runtime; see `runtime/passes.c`.
-
-    `starts` gives the first state of each level, if the states are ordered by level. `expected` is the number
-    of states to size the hash table for.
-    """
-
-    depth: int
-    states: int
-    numbered: int
-    expanded: int
-    expected: int
-    starts: Sequence[int] = ()
 
 
 class Tally:
@@ -146,12 +133,13 @@ class PartitionedSearch(SearchHandle):
         address = self.call("clear", states)
         return None if address is None else int(address)
 
-    def restore(self, saved: LoadedLayout) -> bool:
-        """Start indexing the states written to the buffer from `clear`. Return False if memory is too small."""
-        numbers = saved.depth, saved.states, saved.numbered, saved.expanded, saved.expected
-        layout = _LoadedLayout(*numbers, len(saved.starts))
-        starts = (c_uint64 * max(1, len(saved.starts)))(*saved.starts)
-        code = int(self.call("restore", byref(layout), starts))
+    def restore(self, layout: LoadedLayout, starts: Sequence[int] = ()) -> bool:
+        """Start indexing the states written to the buffer from `clear`. Return False if memory is too small.
+
+        `starts` gives the first state of each level, if the states are ordered by level.
+        """
+        layout.levels = len(starts)
+        code = int(self.call("restore", byref(layout), (c_uint64 * max(1, len(starts)))(*starts)))
         if code not in (0, -1):
             raise InternalError(f"the runtime failed to restore the saved states ({code})")
         return code == 0
