@@ -160,7 +160,7 @@ def _equal(evaluator: Evaluator, node: nodes.Equal) -> Evaluate:
     return compile_binary(evaluator, operator.eq, node.left, node.right)
 
 
-def _less(evaluator: Evaluator, node: nodes.Less) -> Evaluate:
+def _less(evaluator: Evaluator, node: nodes.Less | nodes.Subset) -> Evaluate:
     return compile_binary(evaluator, operator.lt if node.strict else operator.le, node.left, node.right)
 
 
@@ -380,10 +380,6 @@ def _set_operation(evaluator: Evaluator, node: nodes.SetOperation) -> Evaluate:
     return compile_binary(evaluator, SET_OPERATIONS[node.operator], node.left, node.right)
 
 
-def _subset(evaluator: Evaluator, node: nodes.Subset) -> Evaluate:
-    return compile_binary(evaluator, operator.lt if node.strict else operator.le, node.left, node.right)
-
-
 def _subsets(evaluator: Evaluator, node: nodes.Subsets) -> Evaluate:
     return compile_partial(evaluator, node, subsets, node.base, *([] if node.size is None else [node.size]))
 
@@ -585,7 +581,7 @@ HANDLERS: dict[type[Any], Handler] = {
     nodes.Every: _every,
     nodes.MakeSet: _make_set,
     nodes.SetOperation: _set_operation,
-    nodes.Subset: _subset,
+    nodes.Subset: _less,
     nodes.Subsets: _subsets,
     nodes.Fill: _fill,
     nodes.Get: _get,

@@ -16,7 +16,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from attrs import frozen
+from attrs import define, frozen
 
 from checker.engine.search.system import Predicate, State, System
 from checker.engine.symmetry.group import Permutation, inverse
@@ -48,26 +48,19 @@ class _Violation:
     how: str
 
 
+@define(eq=False)
 class SymmetryValidator:
     """Checks symmetry for the states and permutations that the caller chooses.
 
     `predicates` take one state, and `steps` take a state and its successor.
     """
 
-    def __init__(
-        self,
-        declaration: Declaration,
-        system: System,
-        orbits: Orbits,
-        predicates: Sequence[Predicate],
-        steps: Sequence[Predicate],
-    ) -> None:
-        self._declaration = declaration
-        self._system = system
-        self._orbits = orbits
-        self._predicates = predicates
-        self._steps = steps
-        self._last: tuple[State, list[tuple[int, State]]] | None = None
+    _declaration: Declaration
+    _system: System
+    _orbits: Orbits
+    _predicates: Sequence[Predicate]
+    _steps: Sequence[Predicate]
+    _last: tuple[State, list[tuple[int, State]]] | None = None
 
     def check(self, state: State, permutation: Permutation) -> None:
         """Test symmetry for one state and one permutation. Raises SpecError if the test fails.

@@ -6,6 +6,8 @@ aggregates are built directly in their destination.
 
 from collections.abc import Callable
 
+from attrs import define
+
 from checker.compiler.ir.nodes import Coerce, Expr
 from checker.compiler.ir.passes.rewriting import is_none_literal
 from checker.engine.native.emit.body import AssignSink, Body, Sink
@@ -36,6 +38,7 @@ class ReturnSink(Sink):
         body.write("return;")
 
 
+@define(eq=False)
 class SuccessorSink(Sink):
     """A sink for an action's result: a state is passed to the search, and None means the action is disabled.
 
@@ -45,17 +48,10 @@ class SuccessorSink(Sink):
 
     exits = True
 
-    def __init__(
-        self,
-        state: RecordType,
-        exit_statement: str,
-        call: str,
-        before: Callable[[Body, Value], None] | None = None,
-    ) -> None:
-        self.state = state
-        self.exit_statement = exit_statement
-        self.call = call
-        self.before = before
+    state: RecordType
+    exit_statement: str
+    call: str
+    before: Callable[[Body, Value], None] | None = None
 
     def try_emit(self, body: Body, node: Expr) -> bool:
         """Emit a node that is statically known to be a state or None, without building the optional value."""

@@ -4,6 +4,7 @@ from checker.engine.native.layout.base import BaseLayouts
 from checker.engine.native.layout.c_syntax import Definition, OperationHandlers, build_function
 from checker.engine.native.layout.comparisons import emit_comparison
 from checker.engine.native.layout.conversions import narrow_for_storage
+from checker.engine.native.layout.sequences import define_empty
 from checker.lang.types import SetType
 
 
@@ -74,10 +75,6 @@ if (*cursor >= set->length) return false;
 return true;"""
     parameters = [_pointer_parameter(layouts, type_, "set"), "int *cursor", target]
     return build_function(layouts.function_name("next", type_), "bool", parameters, body)
-
-
-def _empty(layouts: BaseLayouts, type_: SetType) -> Definition:
-    return build_function(layouts.function_name("empty", type_), *layouts.result(type_), "out->length = 0;")
 
 
 def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -151,7 +148,7 @@ return true;"""
 
 
 HANDLERS: OperationHandlers = {
-    ("empty", "array"): _empty,
+    ("empty", "array"): define_empty,
     ("has", "array"): _has,
     ("add", "array"): _add,
     ("remove", "array"): _remove,

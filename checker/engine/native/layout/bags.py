@@ -4,6 +4,7 @@ from checker.engine.native.layout.base import BaseLayouts
 from checker.engine.native.layout.c_syntax import Definition, OperationHandlers, build_function
 from checker.engine.native.layout.comparisons import emit_comparison
 from checker.engine.native.layout.conversions import narrow_for_storage
+from checker.engine.native.layout.sequences import define_empty
 from checker.lang.types import BagType, SetType
 
 
@@ -33,10 +34,6 @@ return place;"""
         name, "int", [_bag_parameter(layouts, type_), _item_parameter(layouts, type_)], body
     )
     return f"{layouts.add_definition(definition).name}(bag, item)"
-
-
-def _empty(layouts: BaseLayouts, type_: BagType) -> Definition:
-    return build_function(layouts.function_name("empty", type_), *layouts.result(type_), "out->length = 0;")
 
 
 def _count(layouts: BaseLayouts, type_: BagType) -> Definition:
@@ -166,7 +163,7 @@ def _support(layouts: BaseLayouts, type_: BagType) -> Definition:
 
 
 HANDLERS: OperationHandlers = {
-    ("empty", "bag"): _empty,
+    ("empty", "bag"): define_empty,
     ("count", "bag"): _count,
     ("has", "bag"): _has,
     ("put", "bag"): _put,

@@ -5,10 +5,11 @@ from checker.engine.native.layout.c_syntax import Definition, OperationHandlers,
 from checker.engine.native.layout.comparisons import emit_equality
 from checker.engine.native.layout.conversions import narrow_for_storage
 from checker.engine.native.layout.ranks import emit_rank, is_always_in_range
-from checker.lang.types import MapType, SeqType
+from checker.lang.types import FiniteType, MapType, SeqType
 
 
-def _empty(layouts: BaseLayouts, type_: SeqType) -> Definition:
+def define_empty(layouts: BaseLayouts, type_: FiniteType) -> Definition:
+    """Generate the empty value of any collection that is stored as a length and an array."""
     return build_function(layouts.function_name("empty", type_), *layouts.result(type_), "out->length = 0;")
 
 
@@ -81,7 +82,7 @@ def _has_key(layouts: BaseLayouts, type_: MapType) -> Definition:
 
 
 HANDLERS: OperationHandlers = {
-    ("empty", "sequence"): _empty,
+    ("empty", "sequence"): define_empty,
     ("has", "sequence"): _has,
     ("append", "sequence"): _append,
     ("at", "sequence"): _at,
