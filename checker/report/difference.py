@@ -345,7 +345,7 @@ def _format_release_order(diff: Difference, width: int) -> Iterator[Line]:
             width, 0, "bold",
         )  # fmt: skip
         return
-    groups = [" and ".join(f"`{name}`" for name in release.methods) for release in diff.order]
+    groups = [" and ".join(f"`{name}`" for name in release) for release in diff.order]
     text = f"an order that works: first release {groups[0]} to all nodes, then {groups[1]}"
     yield from wrapped(text, width, 0, "bold")
 
@@ -372,11 +372,11 @@ def describe_verdicts(prop: ComparedProperty) -> str:
     return "; ".join(filter(None, parts))
 
 
-def render_counterexample(prop: ComparedProperty, diff: Difference, width: int = WIDTH) -> str:
+def render_counterexample(prop: ComparedProperty, diff: Difference) -> str:
     """Format a property's counterexample without the rest of the report."""
     result = _select_violation(prop)
-    lines = [] if result is None else [*_format_title(prop, diff, width), *violation_lines(result, width)]
-    return to_text([lines_of(lines)], width, colour=False).strip("\n")
+    lines = [] if result is None else [*_format_title(prop, diff, WIDTH), *violation_lines(result, WIDTH)]
+    return to_text([lines_of(lines)], WIDTH, colour=False).strip("\n")
 
 
 def _select_violation(prop: ComparedProperty) -> PropertyResult | None:

@@ -55,7 +55,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
                 "stopped": diff.mixture.stopped,
                 "upgraded": diff.mixture.upgraded,
             },
-            "order": [list(item.methods) for item in diff.order],
+            "order": [list(release) for release in diff.order],
             "unnoticed": [
                 {"condition": item.text, "method": item.method, "file": item.at.file, "line": item.at.line}
                 for item in diff.unrun

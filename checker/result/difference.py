@@ -162,13 +162,6 @@ class Mixture:
 
 
 @frozen
-class Release:
-    """Changed methods that are rolled out to all nodes together."""
-
-    methods: tuple[str, ...]
-
-
-@frozen
 class Unrun:
     """A changed line, or an arm of a conditional expression, that never ran. The change deletes it if it `is_old`."""
 
@@ -230,7 +223,8 @@ class Difference(InNotebook):
     properties: tuple[ComparedProperty, ...]
     rolling: bool = False
     mixture: Mixture | None = None
-    order: tuple[Release, ...] = ()
+    order: tuple[tuple[str, ...], ...] = ()
+    """The changed methods, grouped into releases that are each rolled out to all nodes."""
     changed_lines: int = 0
     """Number of changed statements and arms of conditional expressions, in the version that has more."""
     unrun: tuple[Unrun, ...] = ()

@@ -60,7 +60,7 @@ def audit(
         spec=name or identify(type(model)),
         constants=unchanged.constants,
         properties=tuple((prop.name, prop.kind) for prop in selected),
-        waived=tuple((assumption.name, assumption.without) for assumption in waived_by(model)),
+        waived=tuple(waived_by(model)),
         as_it_is=_build_row((None, "", ""), names, unchanged),
         rows=tuple(rows),
         max_states=budget.max_states,
@@ -92,9 +92,9 @@ def _build_row(
     checked = {prop.name: prop for prop in result.properties}
     return WithoutOne(
         *label,
-        tuple(cell_of(checked[name]) if name in checked else undecided(name) for name in names),
-        None if result.states is None else result.states.distinct,
-        result.stopped,
+        cells=tuple(cell_of(checked[name]) if name in checked else undecided(name) for name in names),
+        states=None if result.states is None else result.states.distinct,
+        stopped=result.stopped,
         warnings=result.warnings,
     )
 
@@ -104,4 +104,4 @@ def _undecided_row(
 ) -> WithoutOne:
     """Return an undecided row for a model that was not checked, because time ran out or it has a spec error."""
     label = (assumption.kind, assumption.name, assumption.without)
-    return WithoutOne(*label, tuple(map(undecided, names)), stopped=stopped, error=error)
+    return WithoutOne(*label, cells=tuple(map(undecided, names)), stopped=stopped, error=error)

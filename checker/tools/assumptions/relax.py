@@ -48,17 +48,6 @@ class Assumption:
     declaration: Declaration
 
 
-@frozen
-class Waived:
-    """An optional assumption that the model does not make.
-
-    `name` shows the constant's setting, and `without` describes the behaviour that this allows.
-    """
-
-    name: str
-    without: str
-
-
 def assumptions_of(model: Model[Any]) -> list[Assumption]:
     """Return all assumptions of a model, in a fixed order: constants, fairness, durable fields.
 
@@ -80,12 +69,12 @@ def assumptions_of(model: Model[Any]) -> list[Assumption]:
     return assumptions
 
 
-def waived_by(model: Model[Any]) -> list[Waived]:
-    """Return the assumptions marked `Relaxed` that a model does not make."""
+def waived_by(model: Model[Any]) -> list[tuple[str, str]]:
+    """Return the assumptions marked `Relaxed` that a model does not make: each setting, and what it allows."""
     marks = relaxed_constants(type(model))
     values = {constant.name: constant.value for constant in declare(model).constants}
     return [
-        Waived(f"{name}={_format_constant(values[name])}", mark.words)
+        (f"{name}={_format_constant(values[name])}", mark.words)
         for name, mark in marks.items()
         if mark.is_relaxed(values[name])
         and not (mark.along and not marks[mark.along].is_relaxed(values[mark.along]))

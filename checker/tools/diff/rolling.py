@@ -26,7 +26,7 @@ from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of
 from checker.lang.protocol import N, NodeProtocol
 from checker.result.diagnostics import StopReason
-from checker.result.difference import Mixture, Release
+from checker.result.difference import Mixture
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.tools.diff.mixtures import OLD_NODES, mixed, patched
 from checker.tools.diff.release_schema import Mixtures, mixtures_of
@@ -77,7 +77,7 @@ class Rolling:
             return mixture
         return self._check_live_upgrade(lambda: self._build_live_upgrade(self.old, self.new), mixture)
 
-    def order(self, methods: Sequence[str], broken: PropertyResult) -> tuple[Release, ...]:
+    def order(self, methods: Sequence[str], broken: PropertyResult) -> tuple[tuple[str, ...], ...]:
         """Split the changed methods into two releases that can each be rolled out node by node; return () if
         no split is safe.
 
@@ -94,7 +94,7 @@ class Rolling:
             if any(self._fails_soon(clusters, depth) for clusters in rollouts):
                 continue
             if self._can_be_upgraded(first, rollouts):
-                return Release(first), Release(tuple(name for name in methods if name not in first))
+                return first, tuple(name for name in methods if name not in first)
         return ()
 
     def _fails_soon(self, clusters: Clusters, depth: int | None) -> bool:

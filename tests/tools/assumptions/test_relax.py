@@ -166,9 +166,7 @@ def test_a_dependent_assumption_is_dropped_together_with_its_prerequisite() -> N
 
 def test_a_waived_assumption_is_listed_and_not_dropped_again() -> None:
     """Wind is listed only if storms are enabled."""
-    assert [(assumption.name, assumption.without) for assumption in waived_by(Lamps(storms=True))] == [
-        ("storms=true", "a storm puts a lamp out")
-    ]
+    assert waived_by(Lamps(storms=True)) == [("storms=true", "a storm puts a lamp out")]
     assert waived_by(Lamps()) == []
     assert "storms" not in {assumption.name for assumption in assumptions_of(Lamps(storms=True))}
 

@@ -150,7 +150,7 @@ def test_a_message_that_only_one_version_knows_is_not_a_spec_error(tmp_path: Pat
     assert added.mixture is not None
     assert added.mixture.refuted is not None
     assert added.mixture.refuted.name == UNDERSTOOD
-    assert [operation.methods for operation in added.order] == [("receive",), ("start",)]
+    assert added.order == (("receive",), ("start",))
 
     removed = compare_versions(*two_versions(*reversed(files)), request)
     assert removed.exit_code == 3
