@@ -4,7 +4,7 @@ from typing import Any, Literal
 
 from attrs import frozen
 
-from checker.result.cells import Cell, VerdictOfCells
+from checker.result.cells import VerdictOfCells
 from checker.result.result import PropertyKind
 
 AssumptionKind = Literal["constant", "fairness", "durable"]
@@ -14,19 +14,12 @@ AssumptionKind = Literal["constant", "fairness", "durable"]
 class WithoutOne(VerdictOfCells):
     """One row of the audit: the model without one assumption, or the unchanged model if `kind` is None.
 
-    `without` describes what can happen once the assumption is dropped. `states` counts the distinct states
-    (or orbits) explored. `stopped` is the stop reason, `error` says why the model could not be checked at
-    all, and `warnings` are the warnings of the check.
+    `without` describes what can happen once the assumption is dropped.
     """
 
     kind: AssumptionKind | None
     name: str
     without: str
-    cells: tuple[Cell, ...]
-    states: int | None = None
-    stopped: str | None = None
-    error: str | None = None
-    warnings: tuple[str, ...] = ()
 
 
 @frozen

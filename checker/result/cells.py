@@ -1,7 +1,5 @@
 """The cells of a result table: the outcome of each property of one model, and their combined verdict."""
 
-from typing import TYPE_CHECKING
-
 from attrs import Factory, frozen
 
 from checker.result.result import Evidence, PropertyResult, Verdict
@@ -39,25 +37,19 @@ def undecided(name: str) -> Cell:
     return Cell(name, Verdict(Evidence.UNKNOWN))
 
 
+@frozen(kw_only=True)
 class VerdictOfCells:
-    """Mixin that derives a model's overall verdict from its cells in a result table.
+    """One model's cells in a result table, and the overall verdict that they give.
 
-    A subclass provides `cells`, `warnings`, `stopped` (the stop reason) and `error` (why the model could not
-    be checked).
+    `states` counts the distinct states (or orbits) explored. `stopped` is the stop reason, `error` says why the
+    model could not be checked at all, and `warnings` are the warnings of the check.
     """
 
-    __slots__ = ()
-
-    if TYPE_CHECKING:
-
-        @property
-        def cells(self) -> tuple[Cell, ...]: ...  # noqa: D102
-        @property
-        def stopped(self) -> str | None: ...  # noqa: D102
-        @property
-        def error(self) -> str | None: ...  # noqa: D102
-        @property
-        def warnings(self) -> tuple[str, ...]: ...  # noqa: D102
+    cells: tuple[Cell, ...] = ()
+    states: int | None = None
+    stopped: str | None = None
+    error: str | None = None
+    warnings: tuple[str, ...] = ()
 
     @property
     def holds(self) -> bool:

@@ -9,21 +9,11 @@ from checker.result.cells import Cell, VerdictOfCells
 
 @frozen
 class ComparedModel(VerdictOfCells):
-    """One model in a comparison.
-
-    `words` is a short description, and `cells` holds the outcome of each property. `states` counts the
-    distinct states (or orbits). `stopped` is the stop reason, and `error` says why the model could not be
-    checked. `warnings` and `limits` are the warnings of the check and the bounds it reached.
-    """
+    """One model in a comparison. `words` is a short description, and `limits` are the bounds that it reached."""
 
     spec: str
     words: str
     constants: tuple[tuple[str, Any], ...]
-    cells: tuple[Cell, ...] = ()
-    states: int | None = None
-    stopped: str | None = None
-    error: str | None = None
-    warnings: tuple[str, ...] = ()
     limits: tuple[str, ...] = ()
 
     def cell(self, name: str) -> Cell | None:
