@@ -16,7 +16,7 @@ from checker.report.limits import stop_code
 from checker.result.codec import encode, encode_plain
 from checker.result.diagnostics import Diagnostic
 from checker.result.proof import InductionFailure, Obligation, Proof
-from checker.result.result import Counts, PropertyResult, Result, SymmetryUsed
+from checker.result.result import PropertyResult, Result, SymmetryUsed
 from checker.result.trace import Step, Trace
 from checker.result.unfinished import Unfinished
 from checker.tools.replay.replay import RESULT_SCHEMA, RUN_SCHEMA, TRACE_SCHEMA
@@ -82,7 +82,7 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         "exit_code": result.exit_code if exit_code is None else exit_code,
         "stopped": result.stopped,
         "stop_reason": stop_code(result.stopped),
-        "states": None if result.states is None else _encode_states(result.states),
+        "states": None if result.states is None else asdict(result.states),
         "symmetry": _encode_symmetry(result.symmetry),
         "compaction": _encode_compaction(result),
         "seconds": round(result.seconds, 3),
@@ -127,15 +127,6 @@ def _encode_diagnostic(diagnostic: Diagnostic) -> dict[str, Any]:
         "message": diagnostic,
         "property": diagnostic.name,
         "location": None if at is None else {"file": at.file, "line": at.line, "column": at.column},
-    }
-
-
-def _encode_states(states: Counts) -> dict[str, Any]:
-    return {
-        "distinct": states.distinct,
-        "generated": states.generated,
-        "depth": states.depth,
-        "represented": states.represented,
     }
 
 

@@ -138,17 +138,6 @@ class Proof:
     lemma_file: str | None = None
     """The file to which the command writes the lemmas in `found`, if it was given one."""
 
-    @property
-    def conjuncts(self) -> tuple[str, ...]:
-        """The conjuncts that have obligations, in order of first appearance."""
-        return tuple(dict.fromkeys(obligation.conjunct for obligation in self.obligations))
-
-    @property
-    def actions(self) -> tuple[str, ...]:
-        """The actions that have obligations, in order of first appearance, with "" (the initial states) first."""
-        names = dict.fromkeys(obligation.action for obligation in self.obligations)
-        return tuple(sorted(names, key=lambda name: name != ""))
-
 
 @frozen
 class ProofProgress:
