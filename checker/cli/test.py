@@ -1,6 +1,7 @@
 """`quorate test`: model-checks a real implementation through an adapter."""
 
 import json
+from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -9,8 +10,7 @@ from checker.cli import options
 from checker.cli.streams import Command, skip_collection_at_exit
 
 if TYPE_CHECKING:
-    from checker.cli.report_files import ReportFiles
-    from checker.tools.test.api import ImplementationResult, Settings
+    from checker.tools.test.api import ImplementationResult
     from checker.tools.test.runner import StageResult
 
 _FILE = click.Path(dir_okay=False)
@@ -184,7 +184,11 @@ def command(
         raise click.UsageError("-c and --max-states require --conforms; to configure an adapter, use -o")
 
     from checker.cli.report_files import ReportFiles, check_writable
-    from checker.tools.test.api import Settings
+    from checker.cli.watch import watching
+    from checker.engine.search.budget import Budget, Meter
+    from checker.report.checks import Checked
+    from checker.report.implementation import ImplementationReport
+    from checker.tools.test.api import Settings, run_test
 
     files = ReportFiles(form, output, reports)
     files.prepare()
@@ -192,39 +196,6 @@ def command(
         if file is not None:
             check_writable(option, file)
     settings = Settings(command=program, options=adapter_options, **params)
-    ctx.exit(
-        _run(
-            settings,
-            files,
-            timeout=timeout,
-            memory=memory,
-            save=save,
-            explore=explore,
-            page=page,
-            verbose=verbose,
-        )
-    )
-
-
-def _run(
-    settings: Settings,
-    files: ReportFiles,
-    *,
-    timeout: float | None,
-    memory: float | None,
-    save: str | None,
-    explore: bool,
-    page: str | None,
-    verbose: bool,
-) -> int:
-    from contextlib import ExitStack
-
-    from checker.cli.watch import watching
-    from checker.engine.search.budget import Budget, Meter
-    from checker.report.checks import Checked
-    from checker.report.implementation import ImplementationReport
-    from checker.tools.test.api import run_test
-
     skip_collection_at_exit()
     with ExitStack() as stack:
         with watching() as watch:
@@ -239,7 +210,7 @@ def _run(
             from checker.cli.explore import show_real_nodes
 
             show_real_nodes(outcome.player, page, is_served=explore)
-    return result.exit_code
+    ctx.exit(result.exit_code)
 
 
 def _print_stage(result: StageResult) -> None:

@@ -112,8 +112,21 @@ def showing[P](format_progress: Callable[[P], str]) -> Iterator[Callable[[P], No
 def listening() -> Iterator[Watch[Any]]:
     """Listen for Ctrl-C without showing progress."""
     watch: Watch[Any] = Watch()
-    with _interruptible(watch):
+    loaded()
+    if threading.current_thread() is not threading.main_thread():
         yield watch
+        return
+
+    def handle_interrupt(*_: Any) -> None:
+        watch.pressed = True
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        _write_unbuffered("stopping; the report follows. Press Ctrl-C again to quit immediately.")
+
+    previous_handler = signal.signal(signal.SIGINT, handle_interrupt)
+    try:
+        yield watch
+    finally:
+        signal.signal(signal.SIGINT, previous_handler)
 
 
 def read_in_time[R](read: Callable[[], R], timeout: float | None, watch: Watch[Any]) -> R:
@@ -143,8 +156,7 @@ def _watching[P](
     format_progress: Callable[[P], str],
 ) -> Iterator[Watch[P]]:
     """Show progress with `display` on a terminal, and otherwise log it with `format_progress`."""
-    watch: Watch[P] = Watch()
-    with _interruptible(watch):
+    with listening() as watch:
         if sys.stderr is None or not sys.stderr.isatty():
             watch.sink = None if sys.stderr is None else _make_progress_logger(format_progress)
             with _logging_early_results() as watch.pin:
@@ -173,25 +185,6 @@ def _logging_early_results() -> Iterator[Callable[[str], None]]:
         for timer in timers:
             timer.cancel()
             timer.join()
-
-
-@contextmanager
-def _interruptible(watch: Watch[Any]) -> Iterator[None]:
-    loaded()
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-
-    def handle_interrupt(*_: Any) -> None:
-        watch.pressed = True
-        signal.signal(signal.SIGINT, signal.SIG_DFL)
-        _write_unbuffered("stopping; the report follows. Press Ctrl-C again to quit immediately.")
-
-    previous_handler = signal.signal(signal.SIGINT, handle_interrupt)
-    try:
-        yield
-    finally:
-        signal.signal(signal.SIGINT, previous_handler)
 
 
 def _write_unbuffered(text: str) -> None:
