@@ -9,6 +9,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime
 
+from attrs import define
+
 from impl.cluster.log_file import OUT, LogFile
 from impl.cluster.renewal import Renewal
 from impl.cluster.supervisor import notify
@@ -77,25 +79,16 @@ class HealthLogger:
             self._log(what, level="warning", at=f"{ends:%Y-%m-%d %H:%M} UTC", renew="quorate cluster certify")
 
 
+@define(eq=False)
 class Maintenance:
-    """Runs the periodic checks of one node."""
+    """Runs the periodic checks of one node. A cluster without TLS has no `renewal`."""
 
-    def __init__(
-        self,
-        disk: SQLiteDisk,
-        log_file: LogFile,
-        health_logger: HealthLogger,
-        renewal: Renewal | None,
-        vitals: Callable[[], Vitals],
-        metrics: NodeMetrics,
-    ) -> None:
-        """A cluster without TLS has no `renewal`."""
-        self._disk = disk
-        self._log_file = log_file
-        self._health_logger = health_logger
-        self._renewal = renewal
-        self._vitals = vitals
-        self._metrics = metrics
+    _disk: SQLiteDisk
+    _log_file: LogFile
+    _health_logger: HealthLogger
+    _renewal: Renewal | None
+    _vitals: Callable[[], Vitals]
+    _metrics: NodeMetrics
 
     async def run(self) -> None:
         """Run the checks until cancelled.

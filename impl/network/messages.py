@@ -6,6 +6,8 @@ from collections.abc import Callable, Coroutine, Sequence
 from contextlib import nullcontext
 from typing import Any, Protocol, cast
 
+from attrs import define
+
 from impl.codec import Codec, Malformed, NotReady
 from impl.gc_tuning import long_lived_objects
 from impl.monitoring.logs import Log
@@ -37,25 +39,16 @@ class MessageSink(Protocol):
         """Note that a large message is arriving, so its sender is alive."""
 
 
+@define(eq=False)
 class Inbox:
-    """Reads and decodes messages from peers."""
+    """Reads and decodes messages from peers. It calls `check` before each delivery, and `meet` for introductions."""
 
-    def __init__(
-        self,
-        codec: Codec,
-        payload_type: Any,
-        sink: MessageSink,
-        traffic: Traffic,
-        check: Callable[[str], None],
-        meet: Callable[[str, bytes], Coroutine[Any, Any, None]],
-    ) -> None:
-        """`check` is called before each delivery, and `meet` handles introductions."""
-        self._traffic = traffic
-        self._codec = codec
-        self._payload_type = payload_type
-        self._sink = sink
-        self._check = check
-        self._meet = meet
+    _codec: Codec
+    _payload_type: Any
+    _sink: MessageSink
+    _traffic: Traffic
+    _check: Callable[[str], None]
+    _meet: Callable[[str, bytes], Coroutine[Any, Any, None]]
 
     async def listen(
         self,

@@ -7,6 +7,8 @@ from contextlib import suppress
 from random import Random
 from typing import Any
 
+from attrs import define, field
+
 from impl.codec import Malformed
 from impl.monitoring.logs import Log, RepeatFilter
 from impl.network.addresses import Address
@@ -24,25 +26,17 @@ TRIES = 5
 """Failed attempts before a peer is logged as down. Nodes that start together need several."""
 
 
+@define(eq=False)
 class Reconnection:
-    """The reconnection loop for one peer."""
+    """The reconnection loop for one peer. `connect` opens a connection and returns when it closes."""
 
-    def __init__(
-        self,
-        name: str,
-        address: Callable[[], Address],
-        connect: Callable[[str], Coroutine[Any, Any, None]],
-        security: Security,
-        log: Log,
-    ) -> None:
-        """`connect` opens a connection and returns when it closes."""
-        self._name = name
-        self._address = address
-        self._connect = connect
-        self._security = security
-        self._log = log
-        self._peer_is_up = asyncio.Event()
-        self._log_filter = RepeatFilter()
+    _name: str
+    _address: Callable[[], Address]
+    _connect: Callable[[str], Coroutine[Any, Any, None]]
+    _security: Security
+    _log: Log
+    _peer_is_up: asyncio.Event = field(factory=asyncio.Event, init=False)
+    _log_filter: RepeatFilter = field(factory=RepeatFilter, init=False)
 
     def try_now(self) -> None:
         """Skip the backoff: the peer has just connected to this node, so it is up."""
