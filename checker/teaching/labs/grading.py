@@ -133,7 +133,10 @@ def _run_check(
     """Return a check, and a player at its violation. The `known` violations of other checks are tried first."""
     _configure(program, scenario)
     solution = Table(program)
-    with closing(LabNodes(scenario.lab, solution)) as nodes:
+    with (
+        closing(LabNodes(scenario.lab, solution)) as nodes,
+        closing(FastRuns(program, scenario)) as fast_runs,
+    ):
         format_message = cache(partial(_format_message, program, scenario.lab))
         system = build_system(Table(nodes), [scenario.lab], format_message=format_message)
         runner = Runner(
@@ -144,11 +147,11 @@ def _run_check(
             **scenario.lab.bounds(),
         }
         player = next(filter(None, (runner.transfer(each, bounds) for each in known)), None)
-        fast_runs = FastRuns(program, scenario)
         if player is None and searches:
+            if program.is_python:
+                fast_runs.start()
             player = runner.run(fit_stages(system, [*_list_stages(scenario, system, program)], 1, bounds))
-            if player is None and program.is_python:
-                player = fast_runs.search(runner, bounds)
+            player = player or fast_runs.search(runner, bounds)
             if player is None and fast_runs.is_useless:
                 player = runner.run(fit_stages(system, [_plan_simulation(scenario, system)], 1, bounds))
         Auditor(solution).sample(AUDIT_RUNS)

@@ -113,7 +113,7 @@ class Program:
         else:
             require_interpreters(self._file, limits)
         self._processes: _Processes | None = None
-        self._simulator: ChildProcess | None = None
+        self._simulators: dict[int, ChildProcess] = {}
         self._views: dict[tuple[int, Any], Any] = {}
         self._cleanup = ExitStack()
         self.deadline = time.monotonic() + REPLIES_PER_SOLUTION * limits.reply_s
@@ -149,9 +149,9 @@ class Program:
         """True for a solution in Python."""
         return self._python is not None
 
-    def start_simulator(self, lab_file: Path | None) -> ChildProcess:
-        """Return the process that simulates a Python solution in place. It gets a copy of a lecturer's lab."""
-        if self._simulator is None:
+    def start_simulator(self, index: int, lab_file: Path | None) -> ChildProcess:
+        """Return a process that simulates a Python solution in place. It gets a copy of a lecturer's lab."""
+        if index not in self._simulators or not self._simulators[index].running:
             cls = type(self._lab)
             modules = {} if lab_file is None else read_program(lab_file, is_answer=False).sources
             place = cls.__module__ if lab_file is None else f"lab/{lab_file.name}"
@@ -160,9 +160,9 @@ class Program:
             # It does the work of a whole cluster.
             limits = evolve(self._limits, cpu_s=MAX_BOUNDED_NODES * self._limits.cpu_s)
             command = self._prepare_python(limits, files, lab=f"{place}:{cls.__name__}")
-            self._simulator = ChildProcess(command)
-            self._cleanup.callback(self._simulator.kill)
-        return self._simulator
+            self._simulators[index] = ChildProcess(command)
+            self._cleanup.callback(self._simulators[index].kill)
+        return self._simulators[index]
 
     def close(self) -> None:
         """Kill the processes, and remove their folders."""

@@ -98,6 +98,12 @@ class ChildProcess:
         """The last lines that the child has written to stderr."""
         return "\n".join(self._log.decode(errors="replace").splitlines()[-STDERR_TAIL_LINES:])
 
+    def send(self, request: bytes) -> None:
+        """Write as much of a request as the pipe takes. An `exchange` of nothing writes the rest, and reads the answer."""
+        self._unsent = memoryview(request)
+        self._poll.register(self._stdin, select.POLLOUT)
+        self._write()
+
     def exchange(self, request: bytes, limit_s: float) -> bytes:
         """Write a request, which may be empty, and return the one line that answers it."""
         deadline = time.monotonic() + limit_s
