@@ -3,6 +3,7 @@
 import re
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from itertools import combinations
+from operator import is_
 from typing import Any, ClassVar
 
 from attrs import evolve, frozen
@@ -101,6 +102,9 @@ class RaftViews(Views):
         class Observed(Raft):
             def could_win(self, w: Any, n: Node) -> bool:
                 return could_win(w, n)
+
+            def log_matching(self, w: Any) -> bool:
+                return super().log_matching(_drop_prefixes(w))
 
         self.spec = Observed(nodes=len(names))
 
@@ -318,6 +322,18 @@ class RaftViews(Views):
     def is_election(self, before: Server, after: Server) -> bool:
         """True if the term or the role has changed."""
         return (before.current_term, before.title) != (after.current_term, after.title)
+
+
+def _drop_prefixes(w: Projection) -> Any:
+    """Leave out each server whose log begins another's. If it violates log matching, then so does the longer one.
+
+    Entries are compared by identity, because a compacted one equals any other and would hide what the shorter log has.
+    """
+    kept: dict[Node, Server] = {}
+    for node, server in sorted(w.nodes.items(), key=lambda item: -len(item[1].log)):
+        if not any(all(map(is_, server.log, other.log)) for other in kept.values()):
+            kept[node] = server
+    return Projection(kept, w.history)
 
 
 def _read_compacted(view: Mapping[str, Any]) -> tuple[Entry, ...]:

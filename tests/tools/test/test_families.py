@@ -1,5 +1,6 @@
 """How the views of a family are read, and how its violations are explained."""
 
+from itertools import product
 from typing import Any
 
 import pytest
@@ -10,7 +11,7 @@ from checker.tools.test.interface import Family, Manifest, Network, Timeout, fre
 from checker.tools.test.properties import Monitor
 from checker.tools.test.raft_views import RaftViews, Server
 from checker.tools.test.table import Row
-from specs.consensus.raft import Role
+from specs.consensus.raft import Raft, Role
 
 NAMES = ("n1", "n2", "n3")
 RAFT = RaftViews(NAMES, [freeze({"role": "follower", "term": 0, "log": [], "commit": 0})] * 3)
@@ -63,6 +64,17 @@ def test_logs_that_do_not_match_are_named() -> None:
     assert RAFT.explain_violation("log_matching", servers, RAFT.begin_history()) == [
         "n1 and n3 have an entry of term 1 at index 1, but their logs differ up to there"
     ]
+
+
+def test_log_matching_of_views_is_that_of_the_spec() -> None:
+    logs = [log for length in range(3) for log in product([(1, "x"), (1, "y"), (2, "x")], repeat=length)]
+    servers = [parse(log=log) for log in logs]
+    view = {"role": "follower", "term": 0, "commit": 0, "compacted": [1, 1]}
+    servers += [RAFT.parse(freeze({**view, "log": log})) for log in logs[:4] + logs[-1:]]
+    states = [RAFT.project(dict(enumerate(each)), None) for each in product(servers, repeat=3)]
+    expected = [*map(Raft().log_matching, states)]
+    assert set(expected) == {True, False}
+    assert [*map(RAFT.spec.log_matching, states)] == expected
 
 
 def test_participants_that_decide_differently_are_named() -> None:
