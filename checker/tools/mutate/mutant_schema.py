@@ -26,13 +26,6 @@ from checker.tools.diff.in_place import list_processes
 from checker.tools.mutate.mutants import Mutant, field_of, mutated, with_volatile_fields
 from checker.tools.mutate.operators import NOT_PERSISTED, Position, Rewrite
 
-NARROWS = ("isinstance(", "is None", "is not None", "None in", "in (None")
-"""Source fragments that mark a condition as narrowing a type, as `x is None` does.
-
-The compiler cannot narrow a type through a branch on `running_mutant`.
-"""
-
-
 SavedGuesses = list[Any] | None
 """A table of guesses that another process can read, or None if the model has none."""
 
@@ -107,12 +100,8 @@ def select_joinable(
     """
     if list_processes(cls):  # coroutines are mutated in place
         return {}
-    candidates = {
-        number: mutant
-        for number, mutant in mutants.items()
-        # A function that is mutated in place has no model from which to read the running mutant.
-        if not mutant.in_place and not _narrows_type(mutant.text)
-    }
+    # A function that is mutated in place has no model from which to read the running mutant.
+    candidates = {number: mutant for number, mutant in mutants.items() if not mutant.in_place}
     saved = save_guesses(cls(**constants))
 
     def compiles(some: Mapping[int, Mutant]) -> bool:
@@ -123,11 +112,6 @@ def select_joinable(
         return False
 
     return _compilable(candidates, compiles) if compiles({}) else {}
-
-
-def _narrows_type(condition: str) -> bool:
-    """True if a condition may narrow a type. One inside `all` or `any` cannot narrow a name outside it."""
-    return not condition.startswith(("all(", "any(")) and any(word in condition for word in NARROWS)
 
 
 def _compilable(
