@@ -29,7 +29,7 @@ SHORT_SEARCH_STATES = 2_000_000
 """A search that is limited to this many states ends at about the time when the optimised build would."""
 
 MANY_SEARCHES_S = 5.0
-"""Total duration of searches on one quick library after which the next search waits for the optimised build.
+"""Total processor time of searches on one quick library after which the next search waits for the optimised build.
 
 Mutants share a library, and each of their searches may be too short for a build in the background.
 """
@@ -53,6 +53,11 @@ def is_worth_waiting_for(source: cache.Source) -> bool:
     return _searched_s[source.identity] >= MANY_SEARCHES_S
 
 
+def _read_native_clock() -> float:
+    """Return the processor time of the other threads. The calling one audits a search, and no build speeds that up."""
+    return time.process_time() - time.thread_time()
+
+
 def build_optimised(source: cache.Source, poll: Callable[[], None]) -> Path | None:
     """Return the path of the optimised library, or None if the build fails. The quick library still works then."""
     try:
@@ -66,7 +71,7 @@ class BackgroundBuild:
 
     def __init__(self, source: cache.Source, meter: Meter) -> None:
         self._source, self._meter = source, meter
-        self._began = time.monotonic()
+        self._began, self._native_s = time.monotonic(), _read_native_clock()
         self._thread = threading.Thread(target=self._build, name="quorate-compiler", daemon=True)
         self._cancelled = threading.Event()
         self._path: Path | None = None
@@ -76,7 +81,7 @@ class BackgroundBuild:
 
     def __exit__(self, *_: object) -> None:
         self._cancelled.set()
-        _searched_s[self._source.identity] += time.monotonic() - self._began
+        _searched_s[self._source.identity] += max(0, _read_native_clock() - self._native_s)
         if self._thread.is_alive():
             self._thread.join()
 

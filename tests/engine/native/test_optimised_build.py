@@ -5,6 +5,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from math import inf
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import psutil
@@ -87,6 +88,19 @@ def test_the_result_does_not_depend_on_the_build(tmp_path: Path, monkeypatch: py
     monkeypatch.setattr("checker.checking.native_search.build_optimised", lambda *_: hidden)
     assert run() == expected
     assert builds == ["optimised"]
+
+
+def test_only_the_threads_of_a_search_count_towards_a_build(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The calling thread audits each of many short searches, for longer than they take."""
+    clock = SimpleNamespace(monotonic=lambda: total, process_time=lambda: total, thread_time=lambda: own)
+    monkeypatch.setattr(optimised_build, "time", clock)
+    total = own = 0.0
+    with BackgroundBuild(SOURCE, Meter(Budget())):
+        total, own = 100.0, 99.0
+    assert not optimised_build.is_worth_waiting_for(SOURCE)
+    with BackgroundBuild(SOURCE, Meter(Budget())):
+        total += optimised_build.MANY_SEARCHES_S
+    assert optimised_build.is_worth_waiting_for(SOURCE)
 
 
 def test_the_end_of_a_search_kills_the_compiler(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
