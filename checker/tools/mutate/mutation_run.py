@@ -3,7 +3,8 @@
 import os
 import sys
 import time
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterable, Sequence
+from contextlib import closing
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,7 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from checker.checking.plan.background import may_fork, owning_process
+from checker.checking.plan.simulation import can_simulate
 from checker.checking.selection import select
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.engine.declare import declare
@@ -60,6 +62,9 @@ from checker.tools.parallel_map import is_distributed, side_by_side
 
 LARGE_STATES = 200_000
 """Maximum number of states of the larger library instance on which surviving mutants are retried."""
+
+ORIGINAL = 0
+"""The number of the unmutated model. Those of the mutants start at 1."""
 
 LIBRARY_BASELINE = Path(ROOT, "specs", "mutants.toml")
 
@@ -153,8 +158,9 @@ def mutate(
 
     def run_each[T](
         run: _Run[T], selected: Sequence[int], reference: ReferenceRun
-    ) -> Iterator[tuple[T, int]]:
-        return zip(_results(request, selected, together, reference, should_stop, run), selected, strict=False)
+    ) -> Generator[tuple[T, int]]:
+        with closing(_results(request, selected, together, reference, should_stop, run)) as results:
+            yield from zip(results, selected, strict=False)
 
     def list_survivors() -> list[int]:
         return [number for number, result in tried.items() if result.survives]
@@ -165,13 +171,12 @@ def mutate(
             progress(tried[number], len(tried), len(numbers))
     # An accepted mutant is simulated too, so that a reason which no longer holds becomes stale.
     unkilled = [number for number, result in tried.items() if result.fate in SURVIVES]
-    properties = request.properties or None
-    if (
-        unkilled
-        and not should_stop()
-        and passes_simulation(cls(**constants), properties, request.budget, stopped)
-    ):
-        tried |= {number: kill for kill, number in run_each(_simulate, unkilled, original) if kill}
+    if unkilled and can_simulate(cls(**constants)):
+        # The original and the accepted mutants use their whole budget. They go first, so that all workers end together.
+        unkilled.sort(key=lambda number: tried[number].survives)
+        with closing(run_each(_simulate, [ORIGINAL, *unkilled], original)) as outcomes:
+            if next(outcomes, None) == (True, ORIGINAL):
+                tried |= {number: kill for kill, number in outcomes if isinstance(kill, MutantResult)}
     is_open = list_survivors() and not should_stop()
     if larger := check_larger_instance(family, request, original, stopped) if is_open else None:
         results = run_each(_run, list_survivors(), larger)
@@ -354,7 +359,7 @@ def _results[T](
     reference: ReferenceRun,
     stopped: Callable[[], bool],
     run: _Run[T],
-) -> Iterator[T]:
+) -> Generator[T]:
     """Yield the result of `run` for each of the numbered mutants, in order."""
     sent = evolve(reference, constants={}) if reference.is_requested else reference
     tasks = [
@@ -388,7 +393,12 @@ def _run(task: _Task, stopped: Callable[[], bool]) -> MutantResult:
         return check_mutant(cls, mutant, reference, task.properties, task.budget, stopped, among)
 
 
-def _simulate(task: _Task, stopped: Callable[[], bool]) -> MutantResult | None:
+def _simulate(task: _Task, stopped: Callable[[], bool]) -> MutantResult | bool | None:
+    """Return the result of a mutant that the simulator kills. For the original, return whether it passes."""
+    if task.number == ORIGINAL:
+        cls = _loaded(task.spec)
+        model = with_guesses(cls(**_constants(cls, task.texts)), task.reference.guesses)
+        return passes_simulation(model, task.properties, task.budget, stopped)
     return simulate_mutant(*task.load(), task.properties, task.budget, stopped)
 
 

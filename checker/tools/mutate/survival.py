@@ -22,7 +22,7 @@ from attrs import evolve, frozen
 
 from checker.checking.plan.budgets import MUTANT_STEPS
 from checker.checking.plan.simulated_instances import drop_bounds
-from checker.checking.plan.simulation import Simulation, can_simulate
+from checker.checking.plan.simulation import Simulation
 from checker.checking.whole_check import check_with_recheck
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
@@ -267,11 +267,11 @@ def passes_simulation(
     budget: MutationLimits,
     stopped: Callable[[], bool] | None,
 ) -> bool:
-    """True for a cluster in which the simulator finds nothing. Otherwise it would kill mutants that do no harm."""
+    """True if the simulator finds nothing in a cluster. Otherwise it would kill mutants that do no harm."""
     with suppress(SpecError):
-        if can_simulate(model):
-            result, simulation = _simulate(model, properties, budget, stopped)
-            return result is None and not simulation.has_unconfirmed
+        result, simulation = _simulate(model, properties, budget, stopped)
+        is_cut_short = budget.is_over or (stopped is not None and stopped())
+        return result is None and not (simulation.has_unconfirmed or is_cut_short)
     return False
 
 

@@ -61,7 +61,7 @@ def test_methods_of_a_generic_base_can_be_joined(cls: type) -> None:
 
 
 def test_a_mutant_that_does_not_compile_does_not_exclude_others() -> None:
-    """Only that mutant is left out, along with those of conditions that narrow a type."""
+    """Only that mutant is left out. Those of conditions that narrow a type are not."""
     (later,) = [step for step in steps_of(PaxosNodes) if step.name == "later"]
     mutants = dict(enumerate(mutants_of(PaxosNodes, [later]), 1))
     unsupported = ast.parse("id(one) > 0", mode="eval").body
@@ -70,4 +70,4 @@ def test_a_mutant_that_does_not_compile_does_not_exclude_others() -> None:
     )
     joined = select_joinable(PaxosNodes, mutants, {})
     left_out = {mutant.text for number, mutant in mutants.items() if number not in joined}
-    assert left_out == {"unsupported", "one is None", "other is None", "one is None or other is None"}
+    assert left_out == {"unsupported"}

@@ -7,10 +7,12 @@ import pytest
 from attrs import evolve
 
 from checker.checking.plan import simulated_traces
+from checker.checking.plan.simulation import Simulation
 from checker.lang.errors import CallError
 from checker.library.discovery import load_file
 from checker.report.mutation import summary
 from checker.result.mutation import MutantResult, Mutation
+from checker.tools.mutate import mutation_run
 from checker.tools.mutate.baseline import find_stale, read_baseline, read_pinned_constants, with_reasons
 from checker.tools.mutate.changed_lines import changed_lines
 from checker.tools.mutate.mutants import Mutant, mutants_of
@@ -23,6 +25,7 @@ from checker.tools.mutate.survival import (
     check_reference,
     passes_simulation,
     simulate_mutant,
+    tried,
 )
 from specs.reference.cas_counter import ReferenceCasCounter
 
@@ -213,3 +216,24 @@ def test_an_exception_that_cannot_be_replayed_hides_no_violation_of_the_original
     """Otherwise the simulator would kill each mutant that only removes the exception."""
     model = load_file(Path(__file__).with_name("early_exception.py")).Early()
     assert not passes_simulation(model, None, MutationLimits(), None)
+
+
+def test_an_interrupted_simulation_of_the_original_is_no_pass(monkeypatch):
+    """Mutants are simulated beside it, and the rest of its runs might have failed as theirs do."""
+    monkeypatch.setattr(Simulation, "run", lambda *_: None)
+    model = ReferenceCasCounter()
+    assert passes_simulation(model, None, MutationLimits(), None)
+    assert not passes_simulation(model, None, MutationLimits(), lambda: True)
+    assert not passes_simulation(model, None, MutationLimits(deadline=0), None)
+
+
+@pytest.mark.parametrize("at_once", [1, 2])
+@pytest.mark.parametrize("passes", [False, True])
+def test_the_simulator_kills_mutants_only_if_the_original_passes(monkeypatch, passes, at_once):
+    monkeypatch.setattr(mutation_run, "passes_simulation", lambda *_: passes)
+    monkeypatch.setattr(mutation_run, "simulate_mutant", lambda _, x, *__: tried(x, "noticed", ["simulated"]))
+    monkeypatch.setattr(mutation_run, "may_fork", lambda _: True)  # only a fork has these patches
+    spec = str(Path(__file__).with_name("early_exception.py"))
+    mutation = mutate(MutationRequest(spec, operators=[REMOVE_CONDITION], at_once=at_once))
+    assert any(each.by == ("simulated",) for each in mutation.tried) == passes
+    assert any(each.survives for each in mutation.tried) != passes
