@@ -133,8 +133,9 @@ class Simulation:
         self.ignored_requests: Collection[str] = ()
         """The names of classes of request that clients do not make."""
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
-        self.has_unconfirmed = False
-        """True if a finding that cannot be replayed has ended the runs of a setting."""
+        self._is_cut_short = False  # by a limit, or by a finding that cannot be replayed
+        self.is_complete = False
+        """True once `run` has spent its whole budget without a counterexample."""
 
     def _choose_settings(self, settings: list[Setting]) -> list[Setting]:
         return add_second_string(settings, self._model, self._free)
@@ -156,6 +157,7 @@ class Simulation:
             spent = sum(each.runs.cost for each in active)  # the others get what a dropped setting has cost
             raising = next((each for each in active if each.runs.error), None)
             if self._meter.due() and self._meter.look(0, sum(each.runs.steps for each in active), 0, 0):
+                self._is_cut_short = True
                 break
             if spent < steps * (suspicion if is_suspect else 1):
                 finder = min(active, key=lambda each: each.runs.cost / each.share)
@@ -172,6 +174,7 @@ class Simulation:
             (each for each in self._subjects if each.runs.broken and each.setting.is_meant), None
         ):
             self._warn_of_broken_proof(subject)
+        self.is_complete = not self._is_cut_short
         return None
 
     def run_long(self) -> Result | None:
@@ -470,7 +473,7 @@ class Simulation:
             if name.startswith(RAISES) and not self._options.explains:
                 subject.runs.ignore_errors()  # the rest of the budget may still find a violation
             else:
-                subject.is_done = self.has_unconfirmed = True
+                subject.is_done = self._is_cut_short = True
             return None
         constants = dict(finding.constants)
         has_more_crashes = constants.get("crashes", 0) > self._get_declared(setting)["crashes"]

@@ -269,9 +269,8 @@ def passes_simulation(
 ) -> bool:
     """True if the simulator finds nothing in a cluster. Otherwise it would kill mutants that do no harm."""
     with suppress(SpecError):
-        result, simulation = _simulate(model, properties, budget, stopped)
-        is_cut_short = budget.is_over or (stopped is not None and stopped())
-        return result is None and not (simulation.has_unconfirmed or is_cut_short)
+        _, simulation = _simulate(model, properties, budget, stopped)
+        return simulation.is_complete
     return False
 
 

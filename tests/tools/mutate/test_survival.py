@@ -7,12 +7,13 @@ import pytest
 from attrs import evolve
 
 from checker.checking.plan import simulated_traces
-from checker.checking.plan.simulation import Simulation
+from checker.engine.search.budget import Meter
+from checker.engine.search.system import NO_MEMORY
 from checker.lang.errors import CallError
 from checker.library.discovery import load_file
 from checker.report.mutation import summary
 from checker.result.mutation import MutantResult, Mutation
-from checker.tools.mutate import mutation_run
+from checker.tools.mutate import mutation_run, survival
 from checker.tools.mutate.baseline import find_stale, read_baseline, read_pinned_constants, with_reasons
 from checker.tools.mutate.changed_lines import changed_lines
 from checker.tools.mutate.mutants import Mutant, mutants_of
@@ -220,11 +221,12 @@ def test_an_exception_that_cannot_be_replayed_hides_no_violation_of_the_original
 
 def test_an_interrupted_simulation_of_the_original_is_no_pass(monkeypatch):
     """Mutants are simulated beside it, and the rest of its runs might have failed as theirs do."""
-    monkeypatch.setattr(Simulation, "run", lambda *_: None)
-    model = ReferenceCasCounter()
+    monkeypatch.setattr(survival, "MUTANT_STEPS", 0)
+    monkeypatch.setattr(Meter, "due", lambda _: True)
+    model = load_file(Path(__file__).with_name("early_exception.py")).Early()
     assert passes_simulation(model, None, MutationLimits(), None)
-    assert not passes_simulation(model, None, MutationLimits(), lambda: True)
-    assert not passes_simulation(model, None, MutationLimits(deadline=0), None)
+    monkeypatch.setattr(Meter, "look", lambda *_: NO_MEMORY)
+    assert not passes_simulation(model, None, MutationLimits(), None)
 
 
 @pytest.mark.parametrize("at_once", [1, 2])
