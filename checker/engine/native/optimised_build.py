@@ -29,7 +29,7 @@ SHORT_SEARCH_STATES = 2_000_000
 """A search that is limited to this many states ends at about the time when the optimised build would."""
 
 MANY_SEARCHES_S = 5.0
-"""Total processor time of searches on one quick library after which the next search waits for the optimised build.
+"""Total duration of searches on one quick library after which the next search waits for the optimised build.
 
 Mutants share a library, and each of their searches may be too short for a build in the background.
 """
@@ -81,7 +81,8 @@ class BackgroundBuild:
 
     def __exit__(self, *_: object) -> None:
         self._cancelled.set()
-        _searched_s[self._source.identity] += max(0, _read_native_clock() - self._native_s)
+        seconds = min(time.monotonic() - self._began, _read_native_clock() - self._native_s)
+        _searched_s[self._source.identity] += max(0, seconds)
         if self._thread.is_alive():
             self._thread.join()
 
