@@ -24,6 +24,7 @@ CONTAINER_MIB = 768
 GRADER_MIB = 208
 """The part of it that is kept for the grader's own processes and the C compiler."""
 MAX_LAB_PROCESSES = 7
+"""The five nodes of the largest check in the course, and the two simulators of its fast runs."""
 
 NODE_VERSION = "26.13.1"
 NODE_SHA256 = "518674de2b621728a5e4486f5fb3b7d2900bb3cc4aa97969edaa463db99f9778"

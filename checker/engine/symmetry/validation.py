@@ -16,7 +16,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from attrs import define, frozen
+from attrs import define, field, frozen
 
 from checker.engine.search.system import Predicate, State, System
 from checker.engine.symmetry.group import Permutation, inverse
@@ -60,7 +60,7 @@ class SymmetryValidator:
     _orbits: Orbits
     _predicates: Sequence[Predicate]
     _steps: Sequence[Predicate]
-    _last: tuple[State, list[tuple[int, State]]] | None = None
+    _last: tuple[State, list[tuple[int, State]]] | None = field(default=None, init=False)
 
     def check(self, state: State, permutation: Permutation) -> None:
         """Test symmetry for one state and one permutation. Raises SpecError if the test fails.
