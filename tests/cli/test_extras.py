@@ -44,13 +44,13 @@ kv list
 counter add visits 1
 lock release printer 1
 transfer ann@n1 bob@n2 30
-sim store --runs 1
-torture --seconds 1"""
+cluster simulate --runs 1
+cluster torture --seconds 1"""
 
 NEED_NOTHING = """--help
 cluster --help
 kv --help
-sim --help
+cluster simulate --help
 list
 show voting
 check transaction-commit --brief

@@ -127,7 +127,8 @@ def test_an_interrupt_keeps_the_results_so_far() -> None:
 @pytest.mark.usefixtures("few")
 def test_an_interrupt_stops_parallel_checks() -> None:
     """Running checks return partial results. The first ones may finish before they see the interrupt."""
-    results = list(check_all(at_once=2, stopped=lambda: True))
+    answers = iter([False])  # no worker starts after an interrupt
+    results = list(check_all(at_once=2, stopped=lambda: next(answers, True)))
     assert "interrupted" in str(results[-1].difference)
     assert all(result.difference is None or "interrupted" in result.difference for result in results)
 

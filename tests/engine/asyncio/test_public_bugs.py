@@ -27,7 +27,7 @@ PASS, FAIL = 0, 1
 # Nothing is resolved at install time, so that every run tests the same code.
 DEPENDENCIES = {
     "anyio": ["idna==3.22", "typing_extensions==4.16.0"],
-    "django": ["pytz==2024.2"],
+    "django": ["pytz==2024.2", "standard-distutils==3.11.9", "standard-cgi==3.13.0"],  # gone from Python
 }
 needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="needs redis-server")
 

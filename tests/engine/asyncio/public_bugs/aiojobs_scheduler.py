@@ -36,7 +36,9 @@ class Scheduling(Model[State]):
 
     @process
     async def server(self, s: State) -> None:
-        async with aiojobs.Scheduler(limit=1, pending_limit=1) as scheduler:
+        # Any timeout can expire, and the jobs would then be cancelled.
+        scheduler = aiojobs.Scheduler(limit=1, pending_limit=1, wait_timeout=None, close_timeout=None)
+        async with scheduler:
             await asyncio.gather(*(self.handle_request(s, scheduler) for _ in range(self.requests)))
         s.closed = True
 
