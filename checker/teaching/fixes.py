@@ -237,13 +237,13 @@ def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) 
             raise
         return _describe_refusal(error)
     if violated:
-        return _describe_violation(min(violated, key=_rank_violation))
+        return _describe_violation(exercise, min(violated, key=_rank_violation))
     undecided = [prop for prop in result.properties if not prop.holds]
     is_unreached = result.stop_reason is None and {prop.kind for prop in undecided} == {"sometimes"}
     if is_unreached and not _find_new_bound(
         exercise, plan, size, result
     ):  # a cluster always reaches some bound
-        return _describe_violation(undecided[0])
+        return _describe_violation(exercise, undecided[0])
     if not result.has_passed or result.states is None:
         open_names = ", ".join(f"`{prop.name}`" for prop in undecided)
         why = result.stopped or "the answer leaves the bounds of the model"
@@ -305,11 +305,12 @@ def _rank_violation(prop: PropertyResult) -> tuple[bool, bool, float]:
     return not _is_safety(prop), prop.kind != "always", inf if prop.trace is None else len(prop.trace.steps)
 
 
-def _describe_violation(prop: PropertyResult) -> SizeResult:
+def _describe_violation(exercise: Exercise, prop: PropertyResult) -> SizeResult:
     # The decisive step would say what the correct protocol does instead.
     trace = None if prop.trace is None else evolve(prop.trace, decisive=None)
     if _is_safety(prop):
-        steps = "" if trace is None else f" after {counted(len(trace.steps) - 1, 'step')}"
+        start = ", counted from the end of the question's trace" if exercise.steps else ""
+        steps = "" if trace is None else f" after {counted(len(trace.steps) - 1, 'step')}{start}"
         return SizeResult(Status.UNSAFE, f"`{prop.name}` fails{steps}", f"`{prop.name}` fails", trace)
     what = {"sometimes": f"`{prop.name}` is never reached", "deadlock": "there is a deadlock"}
     text = f"safe, but makes no progress: {what.get(prop.kind, f'`{prop.name}` fails')}"
