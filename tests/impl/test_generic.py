@@ -307,7 +307,7 @@ def test_a_reply_that_names_its_request_is_the_answer_after_a_crash(folder: Path
     assert run("cluster", "init", "--service", SPECS / "tickets.py", "--unchecked")[0] == 0
     edit(folder / "cluster.toml", "service =", "journal = true\nservice =")
     assert run("cluster", "start")[0] == run("cluster", "stop", "--kill", "n2", "n3")[0] == 0
-    assert run("cluster", "request", "--node", "n1", "Take()") == (0, "n1: accepted, no reply")
+    assert run("cluster", "request", "--node", "n1", "Take()") == (3, "n1: accepted, no reply")
     assert run("cluster", "stop", "--kill", "n1")[0] == run("cluster", "start")[0] == 0
     with Client(folder, node="n1") as client:
         bodies = [{"text": "Take()"}, {"request": {}}, {"text": "Take(id=1)"}, {"request": {"id": 1}}]
